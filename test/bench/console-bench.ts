@@ -13,7 +13,7 @@ import {
   generateIdentity,
   newTimestampedId,
   encryptRecord,
-  snapshotName,
+  snapshotRecordName,
   writeIdentityFile,
 } from '@etcd-kloset/kloset';
 import { newStore, sampleSummary } from '@etcd-kloset/kloset/testing';
@@ -55,14 +55,14 @@ async function writeSyntheticSnapshots(): Promise<void> {
   const now = Date.now();
   for (const name of names) {
     const { id: cluster } = clusterByName(store, ring, name);
-    mkdirSync(path.dirname(path.join(place, snapshotName(cluster, 'x'))), { recursive: true });
+    mkdirSync(path.dirname(path.join(place, snapshotRecordName(cluster, 'x'))), { recursive: true });
     for (let hours = Math.floor(SNAPSHOTS / CLUSTERS); hours > 0; hours--) {
       const time = new Date(now - hours * HOUR);
       const id = newTimestampedId(time);
       const summary = sampleSummary({ id, cluster: name, time: time.toISOString(), proof: 'proven' });
       const map = { tables: [], rowChunks: [], bucketChunks: [] };
       writeFileSync(
-        path.join(place, snapshotName(cluster, id)),
+        path.join(place, snapshotRecordName(cluster, id)),
         Buffer.concat(encryptRecord(ring, cluster, summary, map, [])),
       );
     }

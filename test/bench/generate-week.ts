@@ -17,16 +17,16 @@ import {
   decodeRowsPayload,
   decryptRecordMap,
   encryptRecord,
-  isExtraBase,
+  isExtraBaseSnapshot,
   type NeededObject,
   newTimestampedId,
   openChunk,
-  readPlainRecord,
-  readRowsOfSegments,
+  readRecordWithoutDecrypting,
+  readChunksOfSegments,
   readSegmentOutlines,
   type SegmentOutline,
   SegmentWriter,
-  snapshotName,
+  snapshotRecordName,
   type SnapshotSummary,
   tableName,
 } from '@etcd-kloset/kloset';
@@ -82,7 +82,7 @@ export async function generateHours(
     readRevisions(recorded),
     readSnapshotCatalog(recorded),
   ]);
-  const template = snapshots.findLast((each) => !isExtraBase(each))!;
+  const template = snapshots.findLast((each) => !isExtraBaseSnapshot(each))!;
   const { clusterId, timeline } = template.etcd;
   const writer = new SegmentWriter({ rollsUp: everyMs < 10_000, warn: console.warn });
   let { before, parent } = progress;
@@ -165,7 +165,7 @@ function addRevision(
 async function readRevisions(cluster: Cluster): Promise<Map<number, RecordedRevision>> {
   const { ring, id } = cluster;
   const revisions = new Map<number, RecordedRevision>();
-  for await (const { head, chunk } of readRowsOfSegments(
+  for await (const { head, chunk } of readChunksOfSegments(
     cluster,
     await readSegmentOutlines(cluster, new Date(1)),
   )) {
@@ -217,11 +217,11 @@ async function copySnapshot(
   time: Date,
 ): Promise<string> {
   const { ring, store } = cluster;
-  const record = await readPlainRecord(recorded, summary.id);
+  const record = await readRecordWithoutDecrypting(recorded, summary.id);
   const added: NeededObject[] = [];
   if (changes.revision !== undefined) {
     const inherited = new Set(
-      (await readPlainRecord(recorded, summary.parent!)).needs.map(({ digest }) => digest),
+      (await readRecordWithoutDecrypting(recorded, summary.parent!)).needs.map(({ digest }) => digest),
     );
     for (const { kind, size } of record.needs.filter(({ digest }) => !inherited.has(digest))) {
       const digest = randomBytes(32).toString('hex');
@@ -236,7 +236,7 @@ async function copySnapshot(
   const copy = { ...summary, ...changes, id, time: time.toISOString() };
   const map = decryptRecordMap(recorded, summary.id, record);
   await store.storage.put(
-    snapshotName(cluster.id, id),
+    snapshotRecordName(cluster.id, id),
     encryptRecord(ring, cluster.id, copy, map, [...record.needs, ...added]),
   );
   return id;

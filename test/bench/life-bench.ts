@@ -19,7 +19,7 @@ import {
   prune,
   encryptRecord,
   selectClusters,
-  snapshotName,
+  snapshotRecordName,
   type Store,
   type SnapshotSummary,
   tableName,
@@ -120,7 +120,7 @@ function writeSyntheticCluster(
     const id = newTimestampedId(time);
     const summary = sampleSummary(name, id, time);
     put(
-      snapshotName(cluster, id),
+      snapshotRecordName(cluster, id),
       encryptRecord(
         ring,
         cluster,

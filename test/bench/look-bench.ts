@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import {
   createDiskCache,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
   openStore,
   createOwnerRing,
   readOwnerSecrets,
@@ -78,7 +78,7 @@ async function measureRemoteRequests(): Promise<void> {
   const cache = createDiskCache(opened.id, { folder: path.join(folder, 'cache'), warn: console.warn });
   const far = { ...opened, cache };
   const secrets = await readOwnerSecrets({ identityFiles: [identity], passphraseFiles: [] }, () => undefined);
-  const ring = createOwnerRing(await openOwnerKeys(far, secrets));
+  const ring = createOwnerRing(await decryptMasterKeysAsOwner(far, secrets));
   const { summary, map, cluster } = await openSnapshot(far, ring, 'latest', 'prod');
   console.log(
     `a snapshot of ${formatMegabytes(summary.stream.bytes)} in ${map.rowChunks.length} chunks, in a simulated remote store`,

@@ -13,7 +13,7 @@ import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { readSnapshotCatalog } from '@etcd-kloset/catalog';
-import { isExtraBase, planForget, readPlainRecord } from '@etcd-kloset/kloset';
+import { isExtraBaseSnapshot, planForget, readRecordWithoutDecrypting } from '@etcd-kloset/kloset';
 import { timeOfRevision } from './generate-week.ts';
 import { median, runAndMeasure } from './measured-run.ts';
 import { buildStores, listFiles, openCluster, PASSPHRASE, type Stores } from './point-in-time-stores.ts';
@@ -86,7 +86,9 @@ async function measure(stores: Stores): Promise<void> {
 
 /** The longest replay ends just before the history that the follower's extra snapshot holds. A typical one is half an hour long. */
 async function choosePoints({ weeks, hourStarts }: Stores): Promise<RestorePoint[]> {
-  const extra = (await readSnapshotCatalog(await openCluster(inFolder('recorded')))).intact.find(isExtraBase);
+  const extra = (await readSnapshotCatalog(await openCluster(inFolder('recorded')))).intact.find(
+    isExtraBaseSnapshot,
+  );
   const newest = hourStarts.at(-1)!;
   const typical = Math.floor((hourStarts[1]! + hourStarts[2]!) / 2);
   const candidates = [
@@ -112,7 +114,9 @@ async function compareStoreSizes(): Promise<void> {
   const sizeOf = async (store: string, minReplayLimitBytes?: number): Promise<number> => {
     const { decisions } = await planForget(cluster, { rules: { last: 1 }, minReplayLimitBytes });
     const kept = decisions.filter(({ keep }) => keep);
-    const records = await Promise.all(kept.map(({ snapshot }) => readPlainRecord(cluster, snapshot.id)));
+    const records = await Promise.all(
+      kept.map(({ snapshot }) => readRecordWithoutDecrypting(cluster, snapshot.id)),
+    );
     const objects = new Map(records.flatMap(({ needs }) => needs.map(({ digest, size }) => [digest, size])));
     const snapshotBytes = [...objects.values()].reduce((sum, size) => sum + size, 0);
     const logBytes = listFiles(inFolder(`${store}/followed`))

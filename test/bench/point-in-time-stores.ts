@@ -16,7 +16,7 @@ import {
   planForget,
   prune,
   parseIdTime,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import { generateHours, HOUR_MS, type Progress, type Week } from './generate-week.ts';
@@ -112,7 +112,7 @@ export async function openCluster(folder: string): Promise<Cluster> {
   const store = await openStore(await openStorage(folder));
   return clusterByName(
     store,
-    createOwnerRing(await openOwnerKeys(store, { identities: [], passphrases: [PASSPHRASE] })),
+    createOwnerRing(await decryptMasterKeysAsOwner(store, { identities: [], passphrases: [PASSPHRASE] })),
     CLUSTER,
   );
 }

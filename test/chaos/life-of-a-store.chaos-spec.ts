@@ -8,7 +8,7 @@ import {
   checkStore,
   listClusterIds,
   listClusterObjects,
-  readPlainRecord,
+  readRecordWithoutDecrypting,
   type Store,
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
@@ -135,7 +135,7 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
         const cluster = { store, id };
         const listing = await listClusterObjects(cluster);
         for (const snapshot of listing.snapshots.filter((each) => acknowledged[at as 0 | 1].has(each))) {
-          const { needs } = await readPlainRecord(cluster, snapshot);
+          const { needs } = await readRecordWithoutDecrypting(cluster, snapshot);
           const missing = needs.filter(
             ({ kind, digest, size }) => listing[kind === 'chunk' ? 'chunks' : 'tables'].get(digest) !== size,
           );

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { describeError } from '@etcd-kloset/errors';
 import {
   listClusterObjects,
-  applyReplacementsToNeeds,
+  applyReplacementsToNeededObjects,
   readUnverifiedReplacements,
   type Store,
 } from '@etcd-kloset/kloset';
@@ -91,7 +91,7 @@ class Life {
       const replacements = await readUnverifiedReplacements(cluster);
       const needed = new Set<string>();
       for (const id of snapshots) {
-        const { needs, replaced } = applyReplacementsToNeeds(
+        const { needs, replaced } = applyReplacementsToNeededObjects(
           await this.#two.readNeededObjects(at, id),
           replacements,
         );

@@ -5,7 +5,7 @@ import {
   decodeObject,
   type JsonObject,
   resolveObjectName,
-  findRecreator,
+  findRecreatingComponent,
   toManifest,
   type ObjectKey,
   parseObjectKey,
@@ -185,7 +185,7 @@ await describeWith(
         ({ place }) =>
           place.namespace === NAMESPACE || (place.resource === 'namespaces' && place.name === NAMESPACE),
       );
-      const wanted = lost.filter(({ object }) => findRecreator(object) === undefined);
+      const wanted = lost.filter(({ object }) => findRecreatingComponent(object) === undefined);
       expect(new Set(wanted.map(({ place }) => place.resource)).size).toBeGreaterThanOrEqual(10);
       expect(wanted.length).toBeGreaterThanOrEqual(40);
 

@@ -1,7 +1,12 @@
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { backupCluster } from '@etcd-kloset/backup';
-import { openSnapshot, planDataDir, restoreToFile, readAlarmsAndAuthState } from '@etcd-kloset/restore';
+import {
+  openSnapshot,
+  planDataDirRestore,
+  restoreToFile,
+  readAlarmsAndAuthState,
+} from '@etcd-kloset/restore';
 import { describeWith, EtcdCluster, requireEtcd, RestoredEtcd } from '@etcd-kloset/testing';
 import { makeTestStore } from '../e2e/support/test-store.ts';
 
@@ -20,7 +25,7 @@ await describeWith(both, 'a snapshot of etcd 3.7', ([older]) => {
 
       const before = await readdir(at.folder);
       const dataDir = path.join(at.folder, 'data');
-      const plan = planDataDir(snapshot, { dataDir, etcdutl: older.etcdutl, clusterVersion });
+      const plan = planDataDirRestore(snapshot, { dataDir, etcdutl: older.etcdutl, clusterVersion });
       await expect(plan).rejects.toMatchObject({ code: 'restore.etcdutl-too-old' });
       expect(await readdir(at.folder)).toEqual(before);
 

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { bodyOf, type components } from '@etcd-kloset/client';
-import { newDefinitionKeys } from '@etcd-kloset/platform';
+import { generateDefinitionKeyPair } from '@etcd-kloset/platform';
 import { EtcdCluster, needs, requireRedis } from '@etcd-kloset/testing';
 import { runJson } from '../e2e/support/command.ts';
 import { backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
@@ -38,7 +38,7 @@ suite(`stored credentials while a snapshot worker of ${OLD} runs`, () => {
       'secrets/cert': cert,
       'secrets/key': key,
       'secrets/keys': 'as a file',
-      ...newDefinitionKeys(),
+      ...generateDefinitionKeyPair(),
     };
     for (const [name, text] of Object.entries(files)) await writeFile(at(name), text!, { mode: 0o600 });
     stored = {

@@ -7,11 +7,11 @@ import {
   createCredentialRing,
   issueWriterCredential,
   listClusterObjects,
-  noteName,
+  damageNoteName,
   parseObjectName,
   putDamageNote,
-  readPlainRecord,
-  snapshotName,
+  readRecordWithoutDecrypting,
+  snapshotRecordName,
   tableName,
   type CheckProblem,
   type SnapshotSummary,
@@ -124,8 +124,8 @@ describe('a damaged store', () => {
       [alpha(), a2.id],
       [beta(), b1.id],
     ] as const) {
-      all.get(snapshotName(id, snapshot))!.push(snapshot);
-      const { needs } = await readPlainRecord({ store: at.store, id }, snapshot);
+      all.get(snapshotRecordName(id, snapshot))!.push(snapshot);
+      const { needs } = await readRecordWithoutDecrypting({ store: at.store, id }, snapshot);
       for (const { kind, digest } of needs)
         all.get(kind === 'chunk' ? chunkName(id, digest) : tableName(id, digest))!.push(snapshot);
     }
@@ -142,8 +142,8 @@ describe('a damaged store', () => {
         attachment: chunkName(alpha(), summary.attachments[0]!.chunks[0]!),
         file: chunkName(beta(), opaque.rowChunks[0]!.digest),
         table: tableName(alpha(), first.tables[0]!.digest),
-        record: snapshotName(alpha(), a1.id),
-        note: noteName(alpha(), note),
+        record: snapshotRecordName(alpha(), a1.id),
+        note: damageNoteName(alpha(), note),
         config: clusterConfigObjectName(alpha(), 1),
       },
     };
@@ -259,7 +259,7 @@ describe('a damaged store', () => {
         file: file('second.db'),
         attach: [file('encryption.yaml')],
       });
-      const { needs } = await readPlainRecord({ store: at.store, id: alpha() }, again.id);
+      const { needs } = await readRecordWithoutDecrypting({ store: at.store, id: alpha() }, again.id);
       for (const digest of digests) expect(needs.map((need) => need.digest)).not.toContain(digest);
       const { problems } = await checkStore(at.store, { ring: at.owner, readData: true });
       expect(problems.map(({ object }) => object)).toEqual(uses.map((use) => samples[use]).toSorted());
@@ -272,7 +272,7 @@ describe('a damaged store', () => {
 
   /** Removes the newest backup, so that each round starts with the same snapshots. */
   async function forget(id: string): Promise<void> {
-    await at.storage.delete(snapshotName(alpha(), id));
+    await at.storage.delete(snapshotRecordName(alpha(), id));
     for await (const { name } of at.storage.list('')) if (!objects.has(name)) await at.storage.delete(name);
     expect((await listClusterObjects({ store: at.store, id: alpha() })).snapshots).toEqual([a1.id, a2.id]);
   }

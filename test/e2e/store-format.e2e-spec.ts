@@ -4,7 +4,7 @@ import path from 'node:path';
 import {
   chunkName,
   clusterByName,
-  epochName,
+  epochAnnouncementName,
   createOwnerRing,
   planRepair,
   putSegment,
@@ -148,7 +148,7 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
         const words = [rotated.storeFolder, '--passphrase-file', file('passphrase')];
         expect(await reported(...words)).toMatchObject([{ rows: 1 }]);
         // Announce different keys for the same epoch number.
-        await rotated.store.storage.delete(epochName(2));
+        await rotated.store.storage.delete(epochAnnouncementName(2));
         await rotateKeys(rotated.store, rotated.bundle);
         await expect(reported(...words)).rejects.toThrow('has keys that nobody announced');
       } finally {

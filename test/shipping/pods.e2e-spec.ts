@@ -1,5 +1,5 @@
 import { describeWith } from '@etcd-kloset/testing';
-import { configurationFrom } from '@etcd-kloset/platform';
+import { buildConfigurationFromObject } from '@etcd-kloset/platform';
 import { type Container, type Labels, selects } from './support/kube-object.ts';
 import { buildKustomizations } from './support/kustomize.ts';
 import { type Pod, listPods } from './support/pods.ts';
@@ -135,14 +135,14 @@ await describeWith(buildKustomizations(), 'every pod for Kubernetes', (kustomiza
       expect(startupProbe?.httpGet).toEqual({ path: '/healthz', port: 'ops' });
       expect(livenessProbe?.httpGet).toEqual({ path: '/healthz', port: 'ops' });
       expect(readinessProbe?.httpGet).toEqual({ path: '/readyz', port: 'ops' });
-      expect(ports).toContainEqual({ name: 'ops', containerPort: configurationFrom({}).ops.port });
+      expect(ports).toContainEqual({ name: 'ops', containerPort: buildConfigurationFromObject({}).ops.port });
     },
   );
 
   it.each(pods.filter(isService))(
     'has a grace period that is longer than its drain: $who',
     ({ pod: { spec } }) => {
-      const { drain: drainMs } = configurationFrom({}).limits;
+      const { drain: drainMs } = buildConfigurationFromObject({}).limits;
       const answersOnMs = Math.max(...spec.containers.map(preStopSeconds)) * 1000;
       expect(spec.terminationGracePeriodSeconds! * 1000).toBeGreaterThan(
         answersOnMs + drainMs + BEYOND_DRAIN_MS,
@@ -205,7 +205,7 @@ await describeWith(buildKustomizations(), 'every pod for Kubernetes', (kustomiza
     'sees the certificates of a new cluster without a restart: $who',
     ({ pod: { spec } }) => {
       const { name, subPath } = spec.containers[0]!.volumeMounts!.find(
-        ({ mountPath }) => mountPath === configurationFrom({}).secrets.folder,
+        ({ mountPath }) => mountPath === buildConfigurationFromObject({}).secrets.folder,
       )!;
       // Kubernetes never updates a subPath mount.
       expect(subPath).toBeUndefined();

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { assertRedisPolicy, connectRedis } from '@etcd-kloset/jobs';
-import { configurationFrom } from '@etcd-kloset/platform';
+import { buildConfigurationFromObject } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
 import { text } from './support/repository.ts';
 
@@ -52,7 +52,7 @@ await describeWith(requireRedis(), 'the Redis of k8s/overlays/redis', (program) 
   it('has twice as much memory as the staging limit', () => {
     const [, maxmemory = ''] = settings().find(([name]) => name === 'maxmemory') ?? [];
     expect(Number(/^(\d+)gb$/.exec(maxmemory)?.[1]) * 2 ** 30).toBeGreaterThanOrEqual(
-      2 * configurationFrom({}).limits.stagingBytes,
+      2 * buildConfigurationFromObject({}).limits.stagingBytes,
     );
   });
 });

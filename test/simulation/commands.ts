@@ -14,7 +14,7 @@ import {
   planRepair,
   prune,
   repair,
-  resolveSnapshot,
+  readSnapshotWithRepairs,
   rotateKeys,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
@@ -202,7 +202,7 @@ function copyReencrypted(world: World): Promise<void> {
     const { markers } = await listClusterObjects(cluster);
     for (const id of await listKeptSnapshots(world)) {
       try {
-        const snapshot = { cluster, ...(await resolveSnapshot({ cluster, id, markers })) };
+        const snapshot = { cluster, ...(await readSnapshotWithRepairs({ cluster, id, markers })) };
         await reencryptSnapshot({ snapshot, to: target.store, ring: target.keys.writer });
       } catch (error) {
         rethrowUnlessSnapshotError(error);

@@ -90,9 +90,9 @@ function getServerUrl(app: NestExpressApplication): string {
 
 /** Creates the HTTP application without listening. @param module must include `createApiModule` */
 async function createApplication(module: DynamicModule, boot: Boot): Promise<NestExpressApplication> {
-  const express = new ExpressAdapter(createExpressApp(boot));
+  const expressAdapter = new ExpressAdapter(createExpressApp(boot));
   // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- Nest's options are a plain object
-  const app = await NestFactory.create<NestExpressApplication>(module, express, {
+  const app = await NestFactory.create<NestExpressApplication>(module, expressAdapter, {
     // Bodies are read only after authorization, see `read-body.ts`.
     bodyParser: false,
     logger: createNestLogger(boot.log),
@@ -100,19 +100,19 @@ async function createApplication(module: DynamicModule, boot: Boot): Promise<Nes
   });
   const rateLimits = app.get(RateLimitService);
   const fileNames = app.get<FileNames>(FILE_NAMES);
-  const web = app.getHttpAdapter().getInstance();
-  web.use(
+  const expressApp = app.getHttpAdapter().getInstance();
+  expressApp.use(
     observeRequests(boot),
     createTracingMiddleware(boot.telemetry.tracer, (request) => getRequestContext(request).route?.path),
     createSecurityHeadersMiddleware(),
     rejectMalformedRequest,
     refuseWhenStopping(boot),
   );
-  web.use(createConsoleRouter());
-  web.use(createSwaggerRouter(rateLimits));
+  expressApp.use(createConsoleRouter());
+  expressApp.use(createSwaggerRouter(rateLimits));
   const guard = createAdminPageGuard(boot, app.get(AuthService), rateLimits);
-  web.use(createBullBoardRouter(app.get(Queues), app.get(RedisMonitor), boot.log, guard));
-  web.use(((error: unknown, request, response, _next) => {
+  expressApp.use(createBullBoardRouter(app.get(Queues), app.get(RedisMonitor), boot.log, guard));
+  expressApp.use(((error: unknown, request, response, _next) => {
     sendProblem(error, request, response, boot.log, fileNames);
   }) satisfies ErrorRequestHandler);
   applyConnectionLimits(app.getHttpServer(), boot.stop);
@@ -121,15 +121,15 @@ async function createApplication(module: DynamicModule, boot: Boot): Promise<Nes
 
 /** These settings must precede the first `use`, which creates the router. */
 function createExpressApp({ config }: Pick<Boot, 'config'>): Express {
-  const web = express();
-  web.disable('x-powered-by');
+  const expressApp = express();
+  expressApp.disable('x-powered-by');
   // Paths must match the OpenAPI document exactly.
-  web.enable('strict routing');
-  web.enable('case sensitive routing');
-  web.disable('etag');
-  web.set('query parser', false);
-  web.set('trust proxy', config.api.trustedProxies);
-  return web;
+  expressApp.enable('strict routing');
+  expressApp.enable('case sensitive routing');
+  expressApp.disable('etag');
+  expressApp.set('query parser', false);
+  expressApp.set('trust proxy', config.api.trustedProxies);
+  return expressApp;
 }
 
 /** Rejects requests that arrive on keep-alive connections during shutdown. */

@@ -10,8 +10,8 @@ import {
   recordRun,
   openWorker,
 } from '@etcd-kloset/jobs/internal';
-import { snapshotName } from '@etcd-kloset/kloset';
-import { parseDefinitionKeys, isOrderSigned } from '@etcd-kloset/platform';
+import { snapshotRecordName } from '@etcd-kloset/kloset';
+import { parseDefinitionKeys, isOrderSignedAndUnexpired } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { call, until, untilScanned } from './spec-support/call.ts';
 import { makeDefinitionFiles, type DefinitionFiles } from './spec-support/definition-files.ts';
@@ -48,7 +48,8 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
       config: { definitions: signing.definitions, clusters },
     });
     const { ring } = await api.boot.stores.open('main', 'read');
-    const inStore = (id: string): string => path.join(store.url, snapshotName(ring.clusterIdOf('prod'), id));
+    const inStore = (id: string): string =>
+      path.join(store.url, snapshotRecordName(ring.clusterIdOf('prod'), id));
     for (const [at, id] of ids.entries()) await utimes(inStore(id), times[at]!, times[at]!);
     await untilScanned(api, 'main');
   });
@@ -106,9 +107,11 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
     const { signature, ...order } = job.order!;
     const known = parseDefinitionKeys(undefined, signing.publicKey);
     const about = { ...order, store: opened.id };
-    expect(isOrderSigned(known, { ...about, task: 'pin' }, signature)).toBe(true);
-    expect(isOrderSigned(known, { ...about, task: 'unpin' }, signature)).toBe(false);
-    expect(isOrderSigned(known, { ...about, task: 'pin' }, signature, Date.now() + 2 * HOUR_MS)).toBe(false);
+    expect(isOrderSignedAndUnexpired(known, { ...about, task: 'pin' }, signature)).toBe(true);
+    expect(isOrderSignedAndUnexpired(known, { ...about, task: 'unpin' }, signature)).toBe(false);
+    expect(
+      isOrderSignedAndUnexpired(known, { ...about, task: 'pin' }, signature, Date.now() + 2 * HOUR_MS),
+    ).toBe(false);
   });
 
   it('returns the error of the maintenance worker', async () => {

@@ -8,7 +8,7 @@ import { keys } from '@etcd-kloset/jobs/internal';
 import {
   encodeCredential,
   issueWriterCredential,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
   openStore,
   readOwnerSecrets,
   rotateKeys,
@@ -365,7 +365,7 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
     const atHand = await openStore(storage);
     const bundle = await rotateKeys(
       atHand,
-      await openOwnerKeys(atHand, await readOwnerSecrets(files, () => undefined)),
+      await decryptMasterKeysAsOwner(atHand, await readOwnerSecrets(files, () => undefined)),
     );
     await storage.close();
     const [id] = await putRecords(rotated, 'late', [{ time: new Date(Date.now() + 7_200_000) }]);

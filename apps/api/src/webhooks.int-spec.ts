@@ -27,7 +27,7 @@ import { openWebhookQueues } from './queues/webhook-queues.ts';
 import { call, until } from './spec-support/call.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';
 import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
-import { registerWebhooks, removeUnregisteredQueues } from './webhooks/queue-upkeep.ts';
+import { markWebhooksAsConfigured, removeUnregisteredQueues } from './webhooks/queue-upkeep.ts';
 import { openWebhookWorkers } from './webhooks/webhook-workers.ts';
 
 interface Received {
@@ -321,10 +321,10 @@ await describeWith(requireRedis(), 'webhooks', (program) => {
     const queues = openWebhookQueues(config, handle, {});
     const names = (): Promise<string[]> => handle.client.keys(`${handle.prefix}:webhooks.former*`);
     await queueWebhook(queues.of('former'), 'former', makeEvent('store.reachable', { store: 'main' }));
-    await registerWebhooks(handle, ['former'], Date.now() - 23 * 3_600_000);
+    await markWebhooksAsConfigured(handle, ['former'], Date.now() - 23 * 3_600_000);
     expect(await removeUnregisteredQueues(handle, queues)).toEqual([]);
     expect(await names()).not.toEqual([]);
-    await registerWebhooks(handle, ['former'], Date.now() - 25 * 3_600_000);
+    await markWebhooksAsConfigured(handle, ['former'], Date.now() - 25 * 3_600_000);
     expect(await removeUnregisteredQueues(handle, queues)).toEqual(['former']);
     expect(await names()).toEqual([]);
     await queues.close();

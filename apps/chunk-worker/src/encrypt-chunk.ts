@@ -17,7 +17,7 @@ import { computeChunkMac, buildEncryptionTarget } from '@etcd-kloset/backup';
 import { WorkerThreads, buildStagingAad, deriveStagingKey } from '@etcd-kloset/snapshot-io';
 import {
   type Metrics,
-  outageError,
+  makeOutageRetryableUntil,
   type StorePool,
   type StoreQueues,
   runWithCancellationCheck,
@@ -120,7 +120,7 @@ async function openKeyRing({ stores }: EncryptionContext, { store }: SealJob): P
     return await stores.keyOf(store);
   } catch (error) {
     // No outage deadline applies, because the queue allows only a few attempts.
-    throw outageError(error, Infinity);
+    throw makeOutageRetryableUntil(error, Infinity);
   }
 }
 

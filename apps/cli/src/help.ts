@@ -7,7 +7,7 @@ import { PROGRAM } from './version.ts';
 export const PROGRAM_SUMMARY =
   'Backup and disaster recovery for etcd: verified, encrypted, deduplicated, with point-in-time recovery.';
 
-export function groupHeading(group: OptionGroup | undefined): string {
+export function formatOptionGroupHeading(group: OptionGroup | undefined): string {
   return group === undefined ? 'Options' : `${group} options`;
 }
 
@@ -42,14 +42,16 @@ function describeDefault(value: unknown): string[] {
 }
 
 /** Explains the environment variables of a command once, instead of repeating one on every line. */
-export function describeVariables(options: Options): string {
+export function describeEnvironmentVariables(options: Options): string {
   const entries = Object.entries(options);
   if (entries.length === 0) return '';
-  const exceptions = entries
+  const commandLineOnlyFlags = entries
     .filter(([, { commandLineOnly }]) => commandLineOnly)
     .map(([key]) => toFlagName(key));
   const rule = 'Options can also be set in the environment: --key-file is ETCD_KLOSET_KEY_FILE.';
-  return exceptions.length === 0 ? rule : `${rule} Command line only: ${exceptions.join(', ')}.`;
+  return commandLineOnlyFlags.length === 0
+    ? rule
+    : `${rule} Command line only: ${commandLineOnlyFlags.join(', ')}.`;
 }
 
 export function formatExamples({ examples }: CommandDefinition, indent: string): string {

@@ -7,7 +7,7 @@ import { getFailureExitCode } from './commands/all-commands.ts';
 import { isUnderNohup } from './detect-nohup.ts';
 import { Interrupted } from './interrupted-error.ts';
 import { formatFailure } from './output/failure.ts';
-import { createSafeWriter } from './output/escaping-writer.ts';
+import { createEscapingWriter } from './output/escaping-writer.ts';
 import { runCommandLine, wantsJson } from './run.ts';
 
 /**
@@ -40,7 +40,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     if (signal === 'SIGHUP' && (ignoresHangups || controller.signal.aborted)) return;
     const interruption = new Interrupted(signal);
     const exitNow = (): void => {
-      if (!hasAnswered) reportInterrupt();
+      if (!hasCommandFinished) reportInterrupt();
       process.exit(interruption.exitCode);
     };
     // A second signal exits immediately.
@@ -55,18 +55,19 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
 }
 
 const words = process.argv.slice(2);
-const failure = getFailureExitCode(words);
+const failureExitCode = getFailureExitCode(words);
 
 // If the reader closes the pipe, as `head` does, the command continues and keeps its exit code. Any other
 // error on standard output is a failure. Errors on standard error are ignored, because there is nowhere to
 // report them.
-let isAnswerLost = false;
-const adjustExitCode = (code: number): number => (isAnswerLost ? Math.max(code, failure) : code);
+let hasStdoutFailed = false;
+const raiseExitCodeIfStdoutFailed = (code: number): number =>
+  hasStdoutFailed ? Math.max(code, failureExitCode) : code;
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  if (error.code === 'EPIPE' || isAnswerLost) return;
-  isAnswerLost = true;
-  process.exitCode = adjustExitCode(Number(process.exitCode ?? 0));
-  createSafeWriter(process.stderr).write(
+  if (error.code === 'EPIPE' || hasStdoutFailed) return;
+  hasStdoutFailed = true;
+  process.exitCode = raiseExitCodeIfStdoutFailed(Number(process.exitCode ?? 0));
+  createEscapingWriter(process.stderr).write(
     formatFailure(outputFailedError(error), wantsJson(words, process.env)),
   );
 });
@@ -74,9 +75,9 @@ process.stderr.on('error', () => undefined);
 
 // Node exits with 1 on an uncaught error. For `diff`, 1 is a regular result, so the command's failure code is
 // used instead.
-let hasAnswered = false;
+let hasCommandFinished = false;
 process.on('exit', (code) => {
-  if (!hasAnswered && code === 1) process.exitCode = failure;
+  if (!hasCommandFinished && code === 1) process.exitCode = failureExitCode;
 });
 
 const exitCode = await runCommandLine(words, {
@@ -87,8 +88,8 @@ const exitCode = await runCommandLine(words, {
   signal: controller.signal,
   beforeForcedExit: (report) => (reportInterrupt = report),
 });
-hasAnswered = true;
-process.exitCode = adjustExitCode(exitCode);
+hasCommandFinished = true;
+process.exitCode = raiseExitCodeIfStdoutFailed(exitCode);
 
 function outputFailedError(cause: Error): CliError {
   return new CliError('output.failed', 'the result cannot be written to standard output', {

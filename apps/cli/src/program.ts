@@ -4,9 +4,9 @@ import { type CommandDefinition } from './commands/command.ts';
 import {
   describeCommand,
   describeOption,
-  describeVariables,
+  describeEnvironmentVariables,
   formatExamples,
-  groupHeading,
+  formatOptionGroupHeading,
   PROGRAM_SUMMARY,
   formatProgramFooter,
   sortByGroup,
@@ -52,7 +52,8 @@ export function buildProgram(invoke: Invoke, output: ProgramOutput, words: reado
   for (const definition of selectedCommand === undefined ? allCommands : [selectedCommand]) {
     const words = definition.name.split(' ');
     const command = buildCommand(definition, words.at(-1)!, invoke, output);
-    const topLevelCommand = words.length === 1 ? command : findOrBuildGroup(program, words[0]!, output);
+    const topLevelCommand =
+      words.length === 1 ? command : findOrBuildCommandGroup(program, words[0]!, output);
     if (topLevelCommand !== command) topLevelCommand.addCommand(command);
     if (topLevelCommand.parent !== null) continue;
     const section = Object.keys(helpSections).find((each) => helpSections[each]!.includes(definition));
@@ -66,7 +67,7 @@ export function isHelpOrVersion(error: CommanderError): boolean {
   return error.exitCode === 0;
 }
 
-function findOrBuildGroup(program: Command, name: string, output: ProgramOutput): Command {
+function findOrBuildCommandGroup(program: Command, name: string, output: ProgramOutput): Command {
   const existingGroup = program.commands.find((command) => command.name() === name);
   if (existingGroup !== undefined) return existingGroup;
   const description = commandGroups[name] ?? 'former names of commands that are now under `services`';
@@ -86,18 +87,23 @@ function buildCommand(
     .summary(definition.about)
     .description(describeCommand(definition))
     .addHelpOption(
-      new CommanderOption('-h, --help', 'print this help').helpGroup(`${groupHeading('Output')}:`),
+      new CommanderOption('-h, --help', 'print this help').helpGroup(
+        `${formatOptionGroupHeading('Output')}:`,
+      ),
     )
     .addHelpText('after', () => {
-      const variables = new Help().boxWrap(describeVariables(definition.options), getHelpWidth(output));
+      const variables = new Help().boxWrap(
+        describeEnvironmentVariables(definition.options),
+        getHelpWidth(output),
+      );
       return `${variables && `\n${variables}\n`}\nExamples:\n${formatExamples(definition, '  ')}`;
     });
   for (const { name: argument, about: description } of definition.arguments) {
     command.addArgument(new Argument(argument.startsWith('[') ? argument : `<${argument}>`, description));
   }
   for (const [key, option] of sortByGroup(definition.options)) {
-    for (const builtOption of buildOptions(key, option))
-      command.addOption(builtOption.helpGroup(`${groupHeading(option.group)}:`));
+    for (const builtOption of buildOptionSpellings(key, option))
+      command.addOption(builtOption.helpGroup(`${formatOptionGroupHeading(option.group)}:`));
   }
   return command.action(async (...actionArguments: unknown[]) => {
     const positional = actionArguments
@@ -110,7 +116,7 @@ function buildCommand(
 }
 
 /** Builds every spelling of an option: its flag, its hidden aliases, and their hidden `--no-` forms. */
-function buildOptions(key: string, option: Option<unknown>): CommanderOption[] {
+function buildOptionSpellings(key: string, option: Option<unknown>): CommanderOption[] {
   const { kind, letter, placeholder, hidden, aliases } = option;
   return [key, ...aliases].flatMap((name) => {
     const flag = toFlagName(name);

@@ -5,14 +5,14 @@ import { setTimeout } from 'node:timers/promises';
 import {
   clusterByName,
   newTimestampedId,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
   openStore,
   createOwnerRing,
   putObject,
   readOwnerSecrets,
   readSnapshot,
   encryptRecord,
-  snapshotName,
+  snapshotRecordName,
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import {
@@ -273,7 +273,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
       { identityFiles: [identity], passphraseFiles: [] },
       () => undefined,
     );
-    const ring = createOwnerRing(await openOwnerKeys(store, secrets));
+    const ring = createOwnerRing(await decryptMasterKeysAsOwner(store, secrets));
     const own = clusterByName(store, ring, 'prod');
     const { summary, map, record } = await readSnapshot(own, first);
     for (let i = count; i > 0; i--) {
@@ -281,7 +281,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
       const older = { ...summary, id: newTimestampedId(time), time: time.toISOString() };
       await putObject(
         store,
-        snapshotName(own.id, older.id),
+        snapshotRecordName(own.id, older.id),
         encryptRecord(ring, own.id, older, map, record.needs),
       );
     }

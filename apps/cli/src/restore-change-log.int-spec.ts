@@ -6,7 +6,7 @@ import { connectEtcd } from '@etcd-kloset/etcd';
 import {
   clusterByName,
   encodeWriteTimes,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
   openStore,
   createOwnerRing,
   putSegment,
@@ -53,7 +53,7 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
       const store = await openStore(storage);
       const files = { identityFiles: [path.join(folder, 'me.key')], passphraseFiles: [] };
       const ring = createOwnerRing(
-        await openOwnerKeys(store, await readOwnerSecrets(files, () => undefined)),
+        await decryptMasterKeysAsOwner(store, await readOwnerSecrets(files, () => undefined)),
       );
       const rows: Buffer[] = [];
       const to = written.at(-1)!.revision;

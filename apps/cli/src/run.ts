@@ -14,7 +14,7 @@ import {
   normalizeBooleanFlags,
 } from './options/resolve-options.ts';
 import { exitCodeForError, formatFailure } from './output/failure.ts';
-import { createSafeWriter } from './output/escaping-writer.ts';
+import { createEscapingWriter } from './output/escaping-writer.ts';
 import { createReporter } from './output/report.ts';
 import { buildProgram, CommanderError, isHelpOrVersion } from './program.ts';
 import { UsageError } from './usage-error.ts';
@@ -40,21 +40,21 @@ export interface Host {
  */
 export async function runCommandLine(words: readonly string[], host: Host): Promise<number> {
   const { stdout, stderr, signal } = host;
-  const [answers, errors] = [createSafeWriter(stdout), createSafeWriter(stderr)];
+  const [stdoutWriter, stderrWriter] = [createEscapingWriter(stdout), createEscapingWriter(stderr)];
   let exitCode = 0;
   let json = wantsJson(words, host.environment);
   let adviseOnFailure: (() => string) | undefined;
   host.beforeForcedExit?.(() => reportFailure(signal.reason));
-  const output = { writeOut: answers.write, writeErr: errors.write, columns: stderr.columns };
+  const output = { writeOut: stdoutWriter.write, writeErr: stderrWriter.write, columns: stderr.columns };
   const runAction = async (
     definition: CommandDefinition,
     parsedCommand: Command,
     positional: readonly string[],
   ): Promise<void> => {
-    const environment = await addHostConfiguration(definition, parsedCommand, host.environment);
+    const environment = await addHostVariablesIfNoStoreGiven(definition, parsedCommand, host.environment);
     const resolvedOptions = resolveOptions(definition.options, parsedCommand, environment);
     json = resolvedOptions.values['json'] === true;
-    const { values, sourceOf } = await resolveKeys(resolvedOptions, environment, signal);
+    const { values, sourceOf } = await resolveKeyCommandAndRoles(resolvedOptions, environment, signal);
     const report = await createReporter({
       stdout,
       stderr,
@@ -104,7 +104,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
     // An interrupted operation may fail with an error of its own. The interruption is reported instead.
     const error: unknown = signal.reason instanceof Interrupted ? signal.reason : thrown;
     host.onFailure?.(error);
-    errors.write(formatFailure(error, json, adviseOnFailure?.()));
+    stderrWriter.write(formatFailure(error, json, adviseOnFailure?.()));
     const code = exitCodeForError(error);
     return code === 1 ? getFailureExitCode(words) : code;
   }
@@ -117,14 +117,14 @@ async function runInnerCommand(words: readonly string[], host: Host): Promise<Co
 }
 
 /** A command that needs a store and names none uses the configuration of this host. */
-async function addHostConfiguration(
+async function addHostVariablesIfNoStoreGiven(
   { options }: CommandDefinition,
   parsedCommand: Command,
   environment: Environment,
 ): Promise<Environment> {
-  const namesStore =
+  const isStoreSpecified =
     parsedCommand.getOptionValue('store') !== undefined || Boolean(environment[toVariableName('store')]);
-  if (options['store']?.required !== true || namesStore) return environment;
+  if (options['store']?.required !== true || isStoreSpecified) return environment;
   const variables = await (await import('./host/host-configuration.ts')).readHostVariables(environment);
   // The storage and HTTP libraries read their credentials and proxies from the process.
   Object.assign(process.env, variables);
@@ -132,7 +132,7 @@ async function addHostConfiguration(
 }
 
 /** The key modules are loaded only if a key is given, to keep startup fast. */
-async function resolveKeys(
+async function resolveKeyCommandAndRoles(
   resolved: ResolvedOptions<Options>,
   environment: Environment,
   signal: AbortSignal,

@@ -46,9 +46,9 @@ export function watchManagementCluster(
     });
   };
   // The UID of the kube-system namespace is unique to a cluster and never changes.
-  const identifyNow = async (): Promise<string> =>
+  const fetchClusterId = async (): Promise<string> =>
     (await kube.get<KubeObject>('/api/v1/namespaces/kube-system')).metadata.uid!;
-  let id: string | undefined;
+  let firstClusterId: string | undefined;
   const watchResource = <Item extends KubeObject>(
     plural: 'backuptargets' | 'backupruns',
     onChange: () => void,
@@ -59,10 +59,10 @@ export function watchManagementCluster(
     name,
     kube,
     async identify() {
-      const currentIdentity = await identifyNow();
-      return (id ??= currentIdentity);
+      const currentClusterId = await fetchClusterId();
+      return (firstClusterId ??= currentClusterId);
     },
-    identifyNow,
+    identifyNow: fetchClusterId,
     targets,
     runs,
     async stop() {

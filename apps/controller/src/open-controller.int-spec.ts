@@ -5,7 +5,7 @@ import { type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { configurationFrom, createHealthRegistry, createLogger } from '@etcd-kloset/platform';
+import { buildConfigurationFromObject, createHealthRegistry, createLogger } from '@etcd-kloset/platform';
 import { KubeClient } from './kube/kube-client.ts';
 import { KubeconfigFile } from './kube/kubeconfig.ts';
 import { type Controller, openController } from './open-controller.ts';
@@ -50,7 +50,7 @@ describe('a controller with several management clusters', () => {
   it('serves the others while one has a failing credential helper or no kubeconfig, and picks up a repaired one', async () => {
     writeFileSync(at('api-key'), 'ek_test');
     const health = createHealthRegistry();
-    const config = configurationFrom({
+    const config = buildConfigurationFromObject({
       controller: {
         apiUrl: `http://127.0.0.1:${(api.address() as AddressInfo).port}`,
         apiKeyFile: at('api-key'),

@@ -81,17 +81,17 @@ export function openController({
     );
   const apiKey = readSecretSync(config.apiKeyFile, 'controller.apiKeyFile');
   const api = createKlosetApi(config.apiUrl, apiKey);
-  const homeCluster = openHomeCluster(config);
+  const homeClient = createHomeClusterClient(config);
   const legacySecrets =
     config.secrets.length === 0
       ? undefined
-      : new LegacySecrets(homeCluster, api, config.namespace ?? readPodNamespace(), config.secrets);
+      : new LegacySecrets(homeClient, api, config.namespace ?? readPodNamespace(), config.secrets);
   const cleanup =
     legacySecrets &&
     startBackgroundLoop({ name: 'legacy secrets', log, everyMs: LEGACY_SECRETS_INTERVAL_MS }, () =>
       legacySecrets.round(),
     );
-  const runningLoops = createManagementClients(config, homeCluster).map(([name, kube]) =>
+  const runningLoops = createManagementClients(config, homeClient).map(([name, kube]) =>
     startReconcileLoops({ name, kube, config, api, apiKey, log }),
   );
   const controller: Controller = {
@@ -105,7 +105,7 @@ export function openController({
     },
     async close() {
       await Promise.all([cleanup?.stop(), ...runningLoops.map((each) => each.stop())]);
-      await homeCluster.close();
+      await homeClient.close();
     },
   };
   // One working management cluster makes the controller ready. Metrics and logs report the others.
@@ -144,18 +144,18 @@ function startReconcileLoops({
     log,
     everyMs,
   });
-  let isListed = false;
+  let areTargetsListed = false;
   const onTargets = (): void => {
-    targets.wake();
+    targetLoop.wake();
     // Discovery cannot start before the existing targets are known.
-    if (!isListed && management.targets.all() !== undefined) {
-      isListed = true;
+    if (!areTargetsListed && management.targets.all() !== undefined) {
+      areTargetsListed = true;
       discoveryLoop.wake();
     }
   };
-  const management = watchManagementCluster(kube, { name, log, onTargets, onRuns: () => runs.wake() });
+  const management = watchManagementCluster(kube, { name, log, onTargets, onRuns: () => runLoop.wake() });
   const restores = config.restores.enabled
-    ? startRestoreReconciler({ config, api, kube, management: name }, log, () => targets.wake())
+    ? startRestoreReconciler({ config, api, kube, management: name }, log, () => targetLoop.wake())
     : undefined;
   const targetReconciler = new TargetReconciler({
     config,
@@ -163,7 +163,7 @@ function startReconcileLoops({
     management,
     digestKey: apiKey,
     log,
-    wake: () => targets.wake(),
+    wake: () => targetLoop.wake(),
     listPausedClusters: () => (restores === undefined ? [] : restores.listPausedClusters()),
   });
   const runReconciler = new RunReconciler(
@@ -175,7 +175,7 @@ function startReconcileLoops({
   const discovery = new Discovery(management, config.discover, log);
   const notReconciledError = new Error('The BackupTargets have not been reconciled yet.');
   let failure: Error | undefined = notReconciledError;
-  const targets = startBackgroundLoop(buildTaskOptions('targets', TARGETS_INTERVAL_MS), async (signal) => {
+  const targetLoop = startBackgroundLoop(buildTaskOptions('targets', TARGETS_INTERVAL_MS), async (signal) => {
     try {
       await targetReconciler.round();
       failure = targetReconciler.isConnected ? undefined : notReconciledError;
@@ -183,14 +183,16 @@ function startReconcileLoops({
       failure = error instanceof Error ? error : new Error(String(error));
       throw error;
     } finally {
-      const pause = Math.min(
+      const pauseMs = Math.min(
         (management.targets.all()?.length ?? 0) * PAUSE_PER_TARGET_MS,
         TARGETS_INTERVAL_MS,
       );
-      await sleep(pause, undefined, { signal }).catch(() => undefined);
+      await sleep(pauseMs, undefined, { signal }).catch(() => undefined);
     }
   });
-  const runs = startBackgroundLoop(buildTaskOptions('runs', RUNS_INTERVAL_MS), () => runReconciler.round());
+  const runLoop = startBackgroundLoop(buildTaskOptions('runs', RUNS_INTERVAL_MS), () =>
+    runReconciler.round(),
+  );
   const discoveryLoop = startBackgroundLoop(buildTaskOptions('discovery', DISCOVERY_INTERVAL_MS), () =>
     discovery.round(),
   );
@@ -203,7 +205,7 @@ function startReconcileLoops({
       skipped: discovery.skipped,
     }),
     async stop() {
-      await Promise.all([targets.stop(), runs.stop(), discoveryLoop.stop(), restores?.stop()]);
+      await Promise.all([targetLoop.stop(), runLoop.stop(), discoveryLoop.stop(), restores?.stop()]);
       await management.stop();
     },
   };
@@ -213,7 +215,7 @@ function startReconcileLoops({
  * Creates a client for the cluster that the services run in. Unlike a remote cluster's, its kubeconfig must
  * be readable at startup.
  */
-export function openHomeCluster({
+export function createHomeClusterClient({
   kubeconfigFile,
   bindRoles,
 }: Pick<ControllerConfig, 'kubeconfigFile' | 'bindRoles'>): KubeClient {

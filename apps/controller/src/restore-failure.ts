@@ -1,4 +1,4 @@
-import { isFinalApiError } from './api/kloset-api.ts';
+import { isPermanentApiError } from './api/kloset-api.ts';
 import { formatWithAdvice, KubeApiError } from './errors.ts';
 import { TargetProblem } from './target-problem.ts';
 
@@ -26,7 +26,7 @@ export function unsupportedFailure(message: string): RestoreFailure {
 const TEMPORARY_STATUSES = [401, 408, 409, 429];
 
 /** Returns the code and message for the RestoreRun's `status.error` if retrying cannot help, and undefined if it may. */
-export function classifyFailure(
+export function toPermanentFailure(
   error: unknown,
 ): { readonly code: string; readonly message: string } | undefined {
   if (error instanceof RestoreFailure) return { code: error.code, message: error.message };
@@ -35,7 +35,7 @@ export function classifyFailure(
       code: error.reason === 'NotAllowed' ? 'restore-run.not-allowed' : 'restore-run.unsupported',
       message: error.message,
     };
-  if (isFinalApiError(error)) return { code: error.code, message: formatWithAdvice(error) };
+  if (isPermanentApiError(error)) return { code: error.code, message: formatWithAdvice(error) };
   if (error instanceof KubeApiError && error.status < 500 && !TEMPORARY_STATUSES.includes(error.status))
     return { code: error.code, message: error.message };
   return undefined;

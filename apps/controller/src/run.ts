@@ -11,9 +11,9 @@ import {
   waitForAbort,
 } from '@etcd-kloset/platform';
 import { stringify } from 'yaml';
-import { findTargets } from './discovery/find-targets.ts';
+import { discoverTargets } from './discovery/find-targets.ts';
 import { ControllerError } from './errors.ts';
-import { createManagementClients, openController, openHomeCluster } from './open-controller.ts';
+import { createManagementClients, openController, createHomeClusterClient } from './open-controller.ts';
 
 const SERVICE = 'controller';
 
@@ -27,13 +27,13 @@ const USAGE = `Usage: controller [--config FILE] [--dry-run]
 
 /** Runs the controller until the process receives a termination signal. */
 export async function run(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
-  const { config: file, help, 'dry-run': isDry } = parseArguments(argv);
+  const { config: file, help, 'dry-run': isDryRun } = parseArguments(argv);
   if (help === true) {
     process.stdout.write(USAGE);
     return;
   }
   const config = loadConfiguration(file, env);
-  if (isDry === true) {
+  if (isDryRun === true) {
     process.stdout.write(await formatDiscoveredTargets(config.controller));
     return;
   }
@@ -47,13 +47,16 @@ export async function run(argv: readonly string[], env: NodeJS.ProcessEnv): Prom
   telemetry.metrics.declaredClusters.observe(() =>
     Object.entries(controller.counts).map(([state, value]) => ({ value, labels: { state } })),
   );
-  const observeManagements = (measure: (state: (typeof controller.managements)[number]) => number) => () =>
-    controller.managements.map((state) => ({
-      value: measure(state),
-      labels: { kubernetes: state.name ?? 'local' },
-    }));
-  telemetry.metrics.managementClusterUp.observe(observeManagements(({ isConnected }) => Number(isConnected)));
-  telemetry.metrics.discoverySkipped.observe(observeManagements(({ skipped }) => skipped.length));
+  const createManagementClusterGauge =
+    (measure: (state: (typeof controller.managements)[number]) => number) => () =>
+      controller.managements.map((state) => ({
+        value: measure(state),
+        labels: { kubernetes: state.name ?? 'local' },
+      }));
+  telemetry.metrics.managementClusterUp.observe(
+    createManagementClusterGauge(({ isConnected }) => Number(isConnected)),
+  );
+  telemetry.metrics.discoverySkipped.observe(createManagementClusterGauge(({ skipped }) => skipped.length));
   log.info('Started.', { configuration: config.file ?? 'none', api: config.controller.apiUrl });
   await waitForAbort(stop.asked);
   await controller.close();
@@ -68,8 +71,8 @@ export async function run(argv: readonly string[], env: NodeJS.ProcessEnv): Prom
  */
 async function formatDiscoveredTargets(config: ControllerConfig): Promise<string> {
   const documents: string[] = [];
-  for (const [name, kube] of createManagementClients(config, openHomeCluster(config))) {
-    const { targets, skipped: skippedObjects } = await findTargets(kube, config.discover);
+  for (const [name, kube] of createManagementClients(config, createHomeClusterClient(config))) {
+    const { targets, skipped: skippedObjects } = await discoverTargets(kube, config.discover);
     const heading = `# ${targets.length} found${name === undefined ? '' : ` in ${name}`}\n`;
     const skippedLines = skippedObjects.map(
       ({ object, reason }) => `# skipped ${object}: ${reason.replaceAll('\n', ' ')}\n`,

@@ -29,8 +29,8 @@ const REASONS_BY_API_CODE: Readonly<Record<string, Problem['reason']>> = {
 };
 
 /** Turns any error into the reason and the message of a condition. */
-export function classifyError(error: unknown, otherwise: Problem['reason']): TargetProblem {
+export function toTargetProblem(error: unknown, fallbackReason: Problem['reason']): TargetProblem {
   if (error instanceof TargetProblem) return error;
-  if (!(error instanceof ApiProblem)) return new TargetProblem(otherwise, describeError(error));
-  return new TargetProblem(REASONS_BY_API_CODE[error.code ?? ''] ?? otherwise, formatWithAdvice(error));
+  if (!(error instanceof ApiProblem)) return new TargetProblem(fallbackReason, describeError(error));
+  return new TargetProblem(REASONS_BY_API_CODE[error.code ?? ''] ?? fallbackReason, formatWithAdvice(error));
 }

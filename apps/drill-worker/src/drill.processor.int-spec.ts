@@ -14,7 +14,7 @@ import { generateIdentity, type SnapshotSummary, writeIdentityFile } from '@etcd
 import { newStore, type NewStore } from '@etcd-kloset/kloset/testing';
 import {
   type Boot,
-  configurationFrom,
+  buildConfigurationFromObject,
   createServiceInfrastructure,
   createLogger,
   createHealthRegistry,
@@ -56,7 +56,7 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
       await cluster.stop();
     }
     server = await RedisServer.start(program);
-    const config = configurationFrom({
+    const config = buildConfigurationFromObject({
       redis: { url: server.url, allowNoPersistence: true },
       stores: { main: { url: at('store'), identityFile: at('identity') } },
       clusters: { prod: { store: 'main', endpoints: ['127.0.0.1:1'] } },

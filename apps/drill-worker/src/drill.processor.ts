@@ -9,7 +9,7 @@ import {
   isStoreOutage,
   startBackgroundLoop,
   resolveOutageDeadline,
-  outageError,
+  makeOutageRetryableUntil,
   openPerStoreQueues,
   startQueueWorker,
 } from '@etcd-kloset/platform';
@@ -36,27 +36,27 @@ export class DrillProcessor extends QueueProcessor {
       return await drillCluster(this.boot, await findDrillTools({ etcd, etcdutl }, signal), job.data, signal);
     } catch (error) {
       if (!isStoreOutage(error)) throw error;
-      throw outageError(error, await resolveOutageDeadline(job, limits.storeOutage));
+      throw makeOutageRetryableUntil(error, await resolveOutageDeadline(job, limits.storeOutage));
     }
   }
 
   protected start(): Worker[] {
     const { config, log, stop, stores } = this.boot;
-    const names = (config.workers.drill.stores ?? stores.names).filter((name) => {
+    const storeNames = (config.workers.drill.stores ?? stores.names).filter((name) => {
       const { identityFile, passphraseFile } = stores.config(name);
       return (identityFile ?? passphraseFile) !== undefined;
     });
-    if (names.length === 0) {
+    if (storeNames.length === 0) {
       log.warn('No drills will run, because no store has its owner key in the configuration.', {
         advice: 'Set stores.NAME.identityFile or stores.NAME.passphraseFile for this service.',
       });
     }
     const scheduler = startBackgroundLoop({ name: 'drills', log, everyMs: SCHEDULE_INTERVAL_MS }, () =>
-      this.#schedule(names),
+      this.#queueDueDrills(storeNames),
     );
     this.#scheduler = scheduler;
     stop.asked.addEventListener('abort', () => void scheduler.stop());
-    return names.map((store) => {
+    return storeNames.map((store) => {
       const queue = drillsQueue(store);
       log.info('Running drills for a store.', { store, queue });
       const worker = startQueueWorker<typeof queue, unknown>(
@@ -75,9 +75,9 @@ export class DrillProcessor extends QueueProcessor {
     await this.#queues.close();
   }
 
-  async #schedule(names: readonly string[]): Promise<void> {
-    if (names.length === 0 || !(await this.#hasTools())) return;
-    const activeStores = names.filter((name) => !this.boot.stores.config(name).maintenance.paused);
+  async #queueDueDrills(storeNames: readonly string[]): Promise<void> {
+    if (storeNames.length === 0 || !(await this.#hasTools())) return;
+    const activeStores = storeNames.filter((name) => !this.boot.stores.config(name).maintenance.paused);
     // One store that fails, or whose key file is missing, must not stop the drills of the others.
     const results = await Promise.allSettled(
       activeStores.map((name) => queueNextDrill(this.boot, this.#queues.of(name), name)),

@@ -11,7 +11,7 @@ import {
   type Cluster,
   clusterById,
   isObjectError,
-  findLatestIntact,
+  findLatestEligibleSnapshot,
   listClusterObjects,
   readSummary,
 } from '@etcd-kloset/kloset';
@@ -28,18 +28,22 @@ import type { Boot } from '@etcd-kloset/platform';
 export async function drillCluster(
   { config, log, redis, stores }: Pick<Boot, 'config' | 'log' | 'redis' | 'stores'>,
   tools: DrillTools,
-  { store: name, folder, cluster: jobName, moment }: DrillJob,
+  { store: storeName, folder, cluster: clusterNameInJob, moment }: DrillJob,
   signal: AbortSignal,
 ): Promise<DrillRun | undefined> {
-  const { store, ring } = await stores.open(name, 'decrypt');
+  const { store, ring } = await stores.open(storeName, 'decrypt');
   const cluster = clusterById(store, ring, folder);
   const id =
-    moment?.snapshot ?? (await findLatestIntact(cluster, await listClusterObjects(cluster, signal)))?.id;
+    moment?.snapshot ??
+    (await findLatestEligibleSnapshot(cluster, await listClusterObjects(cluster, signal)))?.id;
   if (id === undefined) return undefined;
   const recordedName = await readClusterName(cluster, id);
   const eventFields = {
-    cluster: recordedName !== undefined && ring.clusterIdOf(recordedName) === folder ? recordedName : jobName,
-    store: name,
+    cluster:
+      recordedName !== undefined && ring.clusterIdOf(recordedName) === folder
+        ? recordedName
+        : clusterNameInJob,
+    store: storeName,
     ...moment,
   };
   const { probe } = config.workers.drill;
@@ -76,7 +80,7 @@ export async function drillCluster(
     });
     await emitEvent(redis, 'drill.failed', { ...eventFields, snapshot, error });
   }
-  if (moment === undefined) await recordDrill(redis, name, folder, run);
+  if (moment === undefined) await recordDrill(redis, storeName, folder, run);
   return run;
 }
 

@@ -28,25 +28,27 @@ export async function queueNextDrill(
   if ((await queue.getWaitingCount()) + (await queue.getActiveCount()) > 0) return;
   const openedStore = await stores.open(name, 'decrypt');
   const { drills } = await lastRuns(redis, name);
-  const names = new Map(
+  const clusterNamesById = new Map(
     (await registry.list()).map((each) => [openedStore.ring.clusterIdOf(each.name), each.name]),
   );
   const dueDrills: { readonly folder: string; readonly at: number }[] = [];
   const now = Date.now();
   for (const folder of await listClusterIds(openedStore.store)) {
     const lastDrill =
-      drills.get(folder) ?? (await readLastDrillReport(openedStore, folder, names.get(folder) ?? folder));
+      drills.get(folder) ??
+      (await readLastDrillReport(openedStore, folder, clusterNamesById.get(folder) ?? folder));
     if (lastDrill !== undefined && !drills.has(folder)) await recordDrill(redis, name, folder, lastDrill);
     const intervalMs = openedStore.config.maintenance.drillEvery;
-    const pause = lastDrill?.passed === false ? Math.min(intervalMs, RETRY_FAILED_AFTER_MS) : intervalMs;
-    const dueAtMs = lastDrill === undefined ? 0 : Date.parse(lastDrill.at) + pause;
+    const nextDrillDelayMs =
+      lastDrill?.passed === false ? Math.min(intervalMs, RETRY_FAILED_AFTER_MS) : intervalMs;
+    const dueAtMs = lastDrill === undefined ? 0 : Date.parse(lastDrill.at) + nextDrillDelayMs;
     if (dueAtMs <= now && !(await isRunningOrRecentlyTried(queue, folder, now)))
       dueDrills.push({ folder, at: dueAtMs });
   }
   const [nextDrill] = dueDrills.sort((a, b) => a.at - b.at);
   if (nextDrill === undefined) return;
   const { folder } = nextDrill;
-  const job: DrillJob = { version: 1, store: name, cluster: names.get(folder) ?? folder, folder };
+  const job: DrillJob = { version: 1, store: name, cluster: clusterNamesById.get(folder) ?? folder, folder };
   await addUniqueJob(queue, folder, job);
 }
 
@@ -69,12 +71,12 @@ async function readLastDrillReport(
   folder: string,
   cluster: string,
 ): Promise<DrillRun | undefined> {
-  const reports: string[] = [];
+  const reportIds: string[] = [];
   for await (const { name } of store.storage.list(`${clusterPrefix(folder)}reports/`))
-    reports.push(parseObjectName(name).id);
+    reportIds.push(parseObjectName(name).id);
   const { drill } = await readNewestReports(
     clusterById(store, ring, folder),
-    reports,
+    reportIds,
     ['drill'],
     isDrillReport,
   );

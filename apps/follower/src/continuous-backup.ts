@@ -78,13 +78,13 @@ export function startContinuousBackup(
     });
   };
 
-  let lastReport: Promise<unknown> = Promise.resolve();
+  let lastGapEventEmitted: Promise<unknown> = Promise.resolve();
   const reportGap = ({ after, reason }: ChangeLogGap): void => {
     log.warn('The change log has a gap. A full backup will be taken.', { ...logFields, after, reason });
     metrics.changeLogGaps.add(1, logFields);
     // This command waits while Redis is unavailable.
-    lastReport = emitOnce(redis, 'cluster.gap', { ...logFields, after, reason });
-    lastReport.catch(() => undefined);
+    lastGapEventEmitted = emitOnce(redis, 'cluster.gap', { ...logFields, after, reason });
+    lastGapEventEmitted.catch(() => undefined);
   };
 
   const recordPosition = ({ time, revision }: StoredUntil): void => {
@@ -101,7 +101,7 @@ export function startContinuousBackup(
     lastFailure = undefined;
     try {
       // Emit the gap first, because it can no longer be detected once the backup exists.
-      await unlessAborted(lastReport, signal);
+      await unlessAborted(lastGapEventEmitted, signal);
       const summary = await requestBackupAndWait(boot, name, withClusterInStore, signal);
       // The request may have joined a backup that had already read the cluster.
       return summary.revision >= revision
@@ -152,16 +152,16 @@ async function requestBackupAndWait(
   labels?: Readonly<Record<string, string>>,
 ): Promise<SnapshotSummary> {
   // Retries reuse the request id, so that they yield one backup.
-  const request = randomUUID();
+  const requestId = randomUUID();
   for (;;) {
     try {
-      await requestBackup(redis, { cluster, request, labels, requestedBy: 'follower' });
+      await requestBackup(redis, { cluster, request: requestId, labels, requestedBy: 'follower' });
       break;
     } catch (error) {
       if (!isJobsError(error) || !error.retryable) throw error;
       await sleep(REDIS_PAUSE_MS, undefined, { signal });
     }
   }
-  const { snapshot } = await waitForBackup(redis, request, { signal });
+  const { snapshot } = await waitForBackup(redis, requestId, { signal });
   return inStore((storedCluster) => readSummary(storedCluster, snapshot));
 }

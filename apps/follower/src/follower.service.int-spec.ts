@@ -17,7 +17,7 @@ import {
 import {
   clusterByName,
   generateIdentity,
-  isExtraBase,
+  isExtraBaseSnapshot,
   listSegments,
   listSnapshots,
   writeIdentityFile,
@@ -28,7 +28,7 @@ import { newStore, type NewStore } from '@etcd-kloset/kloset/testing';
 import {
   type Boot,
   type Configuration,
-  configurationFrom,
+  buildConfigurationFromObject,
   createServiceInfrastructure,
   createLogger,
 } from '@etcd-kloset/platform';
@@ -72,7 +72,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
     ]);
     cpSync(at('store'), at('offsite'), { recursive: true });
     writer = await etcd.client();
-    config = configurationFrom({
+    config = buildConfigurationFromObject({
       redis: { url: server.url, allowNoPersistence: true },
       stores: {
         main: { url: at('store'), identityFile: at('identity'), replicateTo: ['offsite'] },
@@ -243,7 +243,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
     start();
     const hasExtraBase = async (): Promise<boolean> =>
       (await listSnapshots([clusterByName(made.store, made.ring, 'prod')])).snapshots.some(({ summary }) =>
-        isExtraBase(summary),
+        isExtraBaseSnapshot(summary),
       );
     expect(await hasExtraBase()).toBe(false);
     for (let megabytes = 0; megabytes < 20; megabytes++) await writer.put('large', 'x'.repeat(1e6));

@@ -1,4 +1,4 @@
-import { describeMassDeletion, MASS_DELETION_OPEN_MS } from '@etcd-kloset/catalog';
+import { toMassDeletionReport, MASS_DELETION_OPEN_MS } from '@etcd-kloset/catalog';
 import { emitOnce, recordMassDeletion } from '@etcd-kloset/jobs/internal';
 import {
   type Cluster,
@@ -43,13 +43,13 @@ export class MassDeletionAlerts {
       ...this.#recentActivity.filter(({ minute }) => minute >= oldestMinute),
       ...deletions,
     ];
-    const total = this.#recentActivity.reduce((sum, { deleted }) => sum + deleted, 0);
+    const recentDeletedKeyCount = this.#recentActivity.reduce((sum, { deleted }) => sum + deleted, 0);
     // Look back further when a namespace is removed. If it has been terminating for hours, its removal is not a new
     // mass deletion.
-    if (activity.some(hasNamespaceDeletion)) this.#markUnchecked(Date.now() - MASS_DELETION_OPEN_MS);
+    if (activity.some(hasNamespaceDeletion)) this.#extendNextCheckBackTo(Date.now() - MASS_DELETION_OPEN_MS);
     // After an outage of the store, the follower stores deletions that are older than the usual lookback period.
-    if (deletions.length > 0 && total >= this.#policy.minKeys)
-      this.#markUnchecked(this.#recentActivity[0]!.minute * 60_000);
+    if (deletions.length > 0 && recentDeletedKeyCount >= this.#policy.minKeys)
+      this.#extendNextCheckBackTo(this.#recentActivity[0]!.minute * 60_000);
     if (this.#uncheckedSinceMs < Infinity) void this.check();
   }
 
@@ -64,7 +64,7 @@ export class MassDeletionAlerts {
       try {
         await this.#emitNewMassDeletions(new Date(sinceMs));
       } catch (error) {
-        this.#markUnchecked(sinceMs);
+        this.#extendNextCheckBackTo(sinceMs);
         this.#boot.log.warn('The check for mass deletions failed. It is repeated with the next segment.', {
           cluster: this.#cluster.name,
           error,
@@ -74,7 +74,7 @@ export class MassDeletionAlerts {
     return this.#runningCheck;
   }
 
-  #markUnchecked(sinceMs: number): void {
+  #extendNextCheckBackTo(sinceMs: number): void {
     this.#uncheckedSinceMs = Math.min(this.#uncheckedSinceMs, sinceMs);
   }
 
@@ -88,7 +88,7 @@ export class MassDeletionAlerts {
     const massDeletions = await this.#inStore((storedCluster) =>
       readMassDeletions(storedCluster, this.#policy, since),
     );
-    const deletions = massDeletions.map((each) => describeMassDeletion(cluster, each, this.#policy));
+    const deletions = massDeletions.map((each) => toMassDeletionReport(cluster, each, this.#policy));
     if (deletions.length === 0) return;
     // The record in Redis is updated while a deletion is still in progress. The event is emitted only once.
     const earlierDeletions = deletions.slice(-1 - MAX_EARLIER, -1);

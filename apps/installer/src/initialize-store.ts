@@ -9,7 +9,7 @@
  * - The Secrets with the keys appear after the store, so no service starts before the store exists.
  */
 import {
-  checkRecipient,
+  requireValidRecipient,
   CLUSTERS_PREFIX,
   createMasterBundle,
   createStore,
@@ -19,7 +19,7 @@ import {
   KEY_FOLDER,
   keyFileName,
   openStore,
-  requireHarmlessRules,
+  requireNoFatalLifecycleRules,
   STORE_FILE,
   encryptMasterKeys,
 } from '@etcd-kloset/kloset';
@@ -49,7 +49,7 @@ export async function initializeStore(storage: Storage, secrets: Secrets, setup:
     return;
   }
   if (savedJournal === undefined) {
-    (await requireHarmlessRules(storage)).forEach(log);
+    (await requireNoFatalLifecycleRules(storage)).forEach(log);
     await secrets.create(secretNames.journal, { journal: JSON.stringify(await generateKeys(setup)) });
     // The journal is read back, because a concurrent run may have created it first.
     return initializeStore(storage, secrets, setup);
@@ -75,13 +75,13 @@ async function isInitialized(
   { secretNames }: StoreSetup,
 ): Promise<boolean> {
   const names = [secretNames.writer, secretNames.maintenance];
-  const missingFiles: string[] = [];
-  for (const name of names) if ((await secrets.read(name)) === undefined) missingFiles.push(name);
+  const missingSecretNames: string[] = [];
+  for (const name of names) if ((await secrets.read(name)) === undefined) missingSecretNames.push(name);
   if (await hasStore(storage)) {
-    if (missingFiles.length > 0) throw keysMissingError(storage, missingFiles);
+    if (missingSecretNames.length > 0) throw keysMissingError(storage, missingSecretNames);
     return true;
   }
-  if (missingFiles.length === names.length) return false;
+  if (missingSecretNames.length === names.length) return false;
   throw new InstallerError(
     'installer.store-missing',
     `There is no store in ${storage.url}, but this namespace has Secrets with the keys of an earlier store.`,
@@ -102,7 +102,7 @@ async function generateKeys({ recipients }: StoreSetup): Promise<Journal> {
   const bundle = createMasterBundle();
   const keyFiles = [];
   for (const recipient of recipients) {
-    await checkRecipient(recipient);
+    await requireValidRecipient(recipient);
     const bytes = await encryptMasterKeys(bundle, { recipient });
     const name = KEY_FOLDER + keyFileName(`recipient-${recipient.slice(-6)}`, bytes);
     keyFiles.push({ name, base64: Buffer.from(bytes).toString('base64') });
@@ -116,14 +116,14 @@ async function generateKeys({ recipients }: StoreSetup): Promise<Journal> {
 }
 
 function keysMissingError(storage: Storage, names: readonly string[], staleJournal?: string): InstallerError {
-  const cleanUp = staleJournal === undefined ? '' : ` Then delete the Secret ${staleJournal}.`;
+  const cleanupAdvice = staleJournal === undefined ? '' : ` Then delete the Secret ${staleJournal}.`;
   return new InstallerError(
     'installer.keys-missing',
     `The store ${storage.url} exists already, and these Secrets with its keys are missing: ${names.join(', ')}.`,
     {
       advice:
         'Only an owner can issue keys for an existing store. Run `etcd-kloset keys writer` and `etcd-kloset keys maintenance`, ' +
-        `and create the Secrets from writer.key and keeper.key.${cleanUp}`,
+        `and create the Secrets from writer.key and keeper.key.${cleanupAdvice}`,
     },
   );
 }

@@ -4,8 +4,8 @@ import { parseArgs } from 'node:util';
 import { createClient } from '@etcd-kloset/client';
 import { formatFatalError } from '@etcd-kloset/platform';
 import { InstallerError } from './errors.ts';
-import { openPodSecrets } from './secrets-client.ts';
-import { setUp } from './setup.ts';
+import { createInClusterSecretsClient } from './secrets-client.ts';
+import { ensureSecretsAndStore } from './setup.ts';
 import { runSmokeTest } from './smoke-test.ts';
 
 function log(line: string): void {
@@ -14,7 +14,7 @@ function log(line: string): void {
 
 async function run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
   if (command === 'setup') {
-    await setUp(args, env, await openPodSecrets(env), log);
+    await ensureSecretsAndStore(args, env, await createInClusterSecretsClient(env), log);
     return 0;
   }
   if (command === 'host-files') return (await import('./collect-host-files.ts')).collectHostFiles(args, log);

@@ -27,7 +27,7 @@ const LABELS = {
 };
 
 /** Opens the Secrets of this pod's namespace with the pod's service account. */
-export async function openPodSecrets(env: NodeJS.ProcessEnv): Promise<Secrets> {
+export async function createInClusterSecretsClient(env: NodeJS.ProcessEnv): Promise<Secrets> {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = env;
   if (host === undefined)
     throw new InstallerError('installer.usage', 'The setup must run in a Kubernetes pod.');
@@ -37,11 +37,11 @@ export async function openPodSecrets(env: NodeJS.ProcessEnv): Promise<Secrets> {
   const ca = await readAccountFile('ca.crt');
   const token = await readAccountFile('token');
 
-  /** @returns the response body, or undefined if the response has the status `tolerated` */
+  /** @returns the response body, or undefined if the response has the status `toleratedStatus` */
   async function callSecretsApi(
     method: string,
     name: string,
-    tolerated: number,
+    toleratedStatus: number,
     body?: object,
   ): Promise<string | undefined> {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -56,20 +56,20 @@ export async function openPodSecrets(env: NodeJS.ProcessEnv): Promise<Secrets> {
       };
       request(options, resolve).on('error', reject).end(JSON.stringify(body));
     });
-    const answer = await text(response);
-    if (response.statusCode === tolerated) return undefined;
-    if (response.statusCode! < 300) return answer;
+    const responseBody = await text(response);
+    if (response.statusCode === toleratedStatus) return undefined;
+    if (response.statusCode! < 300) return responseBody;
     throw new InstallerError(
       'installer.kubernetes',
-      `Kubernetes rejected ${method} of the Secret ${name} with status ${response.statusCode!}: ${answer}`,
+      `Kubernetes rejected ${method} of the Secret ${name} with status ${response.statusCode!}: ${responseBody}`,
     );
   }
 
   return {
     async read(name) {
-      const answer = await callSecretsApi('GET', name, 404);
-      if (answer === undefined) return undefined;
-      const { data = {} } = JSON.parse(answer) as { data?: SecretData };
+      const responseBody = await callSecretsApi('GET', name, 404);
+      if (responseBody === undefined) return undefined;
+      const { data = {} } = JSON.parse(responseBody) as { data?: SecretData };
       return Object.fromEntries(
         Object.entries(data).map(([key, value]) => [key, Buffer.from(value, 'base64').toString()]),
       );

@@ -1,5 +1,5 @@
 import { hash, randomBytes } from 'node:crypto';
-import { newApiKey, newDefinitionKeys } from '@etcd-kloset/platform';
+import { newApiKey, generateDefinitionKeyPair } from '@etcd-kloset/platform';
 import { type SecretData } from './secrets-client.ts';
 
 /** @param address `host:port` of the Redis that the chart runs */
@@ -18,6 +18,6 @@ export function generateApiKeySecret(): SecretData {
 }
 
 export function generateDefinitionsSecret(): SecretData {
-  const { signingKey, publicKey } = newDefinitionKeys();
+  const { signingKey, publicKey } = generateDefinitionKeyPair();
   return { 'signing.key': signingKey, 'signing.key.pub': publicKey };
 }

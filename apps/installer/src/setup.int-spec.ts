@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { generateIdentity, openOwnerKeys, openStore } from '@etcd-kloset/kloset';
+import { generateIdentity, decryptMasterKeysAsOwner, openStore } from '@etcd-kloset/kloset';
 import { openStorageWithRetry } from '@etcd-kloset/storage';
 import { describeWith, MinioServer, requireMinio } from '@etcd-kloset/testing';
 import { type SecretData, type Secrets } from './secrets-client.ts';
-import { setUp } from './setup.ts';
+import { ensureSecretsAndStore } from './setup.ts';
 
 await describeWith(requireMinio(), 'the setup job on MinIO', (program) => {
   let minio: MinioServer;
@@ -43,7 +43,7 @@ await describeWith(requireMinio(), 'the setup job on MinIO', (program) => {
       ...names.map((name) => `--${name}-secret=${name}`),
     ];
 
-    await setUp(
+    await ensureSecretsAndStore(
       args,
       { ETCD_KLOSET_CONFIG: writeFile('config.yaml', JSON.stringify(config)) },
       secrets,
@@ -54,7 +54,9 @@ await describeWith(requireMinio(), 'the setup job on MinIO', (program) => {
     const s3Credentials = () => Promise.resolve({ accessKeyId, secretAccessKey });
     const storage = await openStorageWithRetry(url, { s3Credentials });
     const store = await openStore(storage);
-    expect((await openOwnerKeys(store, { identities: [identity], passphrases: [] })).store).toBe(store.id);
+    expect((await decryptMasterKeysAsOwner(store, { identities: [identity], passphrases: [] })).store).toBe(
+      store.id,
+    );
     await storage.close();
   });
 });

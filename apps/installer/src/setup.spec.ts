@@ -1,12 +1,17 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { generateIdentity, openCredentialFile, openOwnerKeys, openStore } from '@etcd-kloset/kloset';
+import {
+  generateIdentity,
+  openCredentialFile,
+  decryptMasterKeysAsOwner,
+  openStore,
+} from '@etcd-kloset/kloset';
 import { hashApiKey } from '@etcd-kloset/platform';
 import { openStorage } from '@etcd-kloset/storage';
 import { temporaryFolder } from '@etcd-kloset/testing';
 import { type SecretData, type Secrets } from './secrets-client.ts';
-import { setUp } from './setup.ts';
+import { ensureSecretsAndStore } from './setup.ts';
 
 const root = temporaryFolder();
 const owner = await generateIdentity('hybrid');
@@ -37,14 +42,14 @@ function createInstallation() {
     const names = ['redis', 'api-keys', 'definitions', 'writer', 'keeper', 'journal'];
     const args = ['--store=main', `--recipient=${recipient}`, '--redis-address=redis:6379'];
     args.push(...names.map((name) => `--${name}-secret=${name}`));
-    return setUp(args, { ETCD_KLOSET_CONFIG: configFile }, secrets, () => undefined);
+    return ensureSecretsAndStore(args, { ETCD_KLOSET_CONFIG: configFile }, secrets, () => undefined);
   }
 
   async function expectWorkingKeys(): Promise<void> {
     expect([...stored.keys()].sort()).toEqual(['api-keys', 'definitions', 'keeper', 'redis', 'writer']);
     const storage = await openStorage(storeFolder);
     const store = await openStore(storage);
-    await openOwnerKeys(store, { identities: [owner.identity], passphrases: [] });
+    await decryptMasterKeysAsOwner(store, { identities: [owner.identity], passphrases: [] });
     for (const role of ['writer', 'keeper'] as const) {
       const file = path.join(folder, role);
       writeFileSync(file, stored.get(role)![`${role}.key`]!);

@@ -23,7 +23,7 @@ const OPTIONS = {
 const RETRY_TIMEOUT_MS = 60_000;
 
 /** Creates whatever is missing of the services' Secrets and the store. Running it again changes nothing. */
-export async function setUp(
+export async function ensureSecretsAndStore(
   argv: readonly string[],
   env: NodeJS.ProcessEnv,
   secrets: Secrets,

@@ -41,7 +41,7 @@ export async function runSmokeTest(
     log(`${passed ? 'ok     ' : 'FAILED '} ${subject}: ${detail}`);
     allPassed &&= passed;
   };
-  const sheets: string[] = [];
+  const recoverySheets: string[] = [];
   for (const cluster of clusters) {
     const { snapshot, ...outcome } = await testClusterBackup(client, cluster, retryTimeoutMs);
     reportCheck(`Backup of ${cluster}`, outcome);
@@ -49,17 +49,17 @@ export async function runSmokeTest(
     const params = { path: { snapshot }, query: { cluster } };
     if (cluster === kubeadmCluster) {
       const { attachments } = await bodyOf(client.GET('/v1/snapshots/{snapshot}', { params }));
-      reportCheck(`Host files of ${cluster}`, checkHostFiles(attachments.map(({ name }) => name)));
+      reportCheck(`Host files of ${cluster}`, checkBackupHasPkiFiles(attachments.map(({ name }) => name)));
     }
-    sheets.push((await bodyOf(client.GET('/v1/snapshots/{snapshot}/recovery', { params }))).sheet);
+    recoverySheets.push((await bodyOf(client.GET('/v1/snapshots/{snapshot}/recovery', { params }))).sheet);
   }
   for (const name of webhooks)
     reportCheck(`Notification to ${name}`, await testWebhookDelivery(client, name));
-  for (const sheet of sheets) log(`\n${sheet}`);
+  for (const sheet of recoverySheets) log(`\n${sheet}`);
   return allPassed;
 }
 
-function checkHostFiles(names: readonly string[]): Outcome {
+function checkBackupHasPkiFiles(names: readonly string[]): Outcome {
   return names.some((name) => name.startsWith('etc/kubernetes/pki/'))
     ? { passed: true, detail: `${plural(names.length, 'file')}, with the certificate authorities` }
     : {

@@ -24,7 +24,7 @@ import {
 } from '@etcd-kloset/snapshot-io';
 import { getActiveTraceparent, runInSpan } from '@etcd-kloset/platform';
 import { type BackupRun } from './context.ts';
-import { reportCommit } from './progress.ts';
+import { publishCommitProgress } from './progress.ts';
 
 /**
  * The `commit` step: writes the snapshot's record once all chunks are stored, and verifies against the store
@@ -41,7 +41,7 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
     const cluster = clusterByName(store, ring, name);
     const draft = await loadDraft(run, cluster);
     const storedChunks = await staging.results(backup, attempt!);
-    await reportCommit(run, storedChunks);
+    await publishCommitProgress(run, storedChunks);
     const owner = { ring, id: cluster.id, epoch: draft.epoch };
     const findVerifiedChunk = (sequence: number): StoredChunk | undefined => {
       const chunk = storedChunks.get(sequence);
@@ -52,8 +52,8 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
       warn: (sentence) => run.log.warn(sentence),
     });
     const result = toBackupResult(summary, storeName);
-    const isRequired = (await registry.get(name))?.requireProof ?? false;
-    const isFailure = isRequired && result.proof !== 'proven';
+    const isProofRequired = (await registry.get(name))?.requireProof ?? false;
+    const lacksRequiredProof = isProofRequired && result.proof !== 'proven';
     await recordArrival(redis, result);
     const events = outcomeEvents(backup, result, {
       source: redis.source,
@@ -62,11 +62,11 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
     // A backup has one final event. If it fails for lack of proof, the API emits `backup.failed` instead.
     await emitEventsOnce(
       redis,
-      events.filter(({ type }) => !isFailure || type !== 'backup.committed'),
+      events.filter(({ type }) => !lacksRequiredProof || type !== 'backup.committed'),
     );
     await copies.announce({ store: storeName, cluster: name, folder: cluster.id, snapshot: result.snapshot });
     metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'commit' });
-    if (isFailure) throw notVerifiedError(result);
+    if (lacksRequiredProof) throw notVerifiedError(result);
     await deleteChildResults(redis, job);
     return result;
   });
@@ -109,7 +109,7 @@ export async function stageDraft(
   signal: AbortSignal,
 ): Promise<void> {
   const { backup, attempt, store } = job.data;
-  const bytes = encryptStaged(deriveStagingKey(cluster.ring, cluster.id), draftAad(job.data), [
+  const bytes = encryptStaged(deriveStagingKey(cluster.ring, cluster.id), buildDraftAad(job.data), [
     encodeDraft(draft),
   ]);
   await staging.putDraft({ backup, attempt: attempt! }, store, bytes, signal);
@@ -130,9 +130,11 @@ async function loadDraft({ staging, job }: BackupRun, cluster: Cluster): Promise
       },
     );
   }
-  return decodeDraft(decryptStaged(deriveStagingKey(cluster.ring, cluster.id), draftAad(job.data), bytes));
+  return decodeDraft(
+    decryptStaged(deriveStagingKey(cluster.ring, cluster.id), buildDraftAad(job.data), bytes),
+  );
 }
 
-function draftAad({ backup, attempt }: BackupRun['job']['data']): Uint8Array {
+function buildDraftAad({ backup, attempt }: BackupRun['job']['data']): Uint8Array {
   return buildStagingAad({ backup, attempt: attempt!, sequence: 0, kind: 'draft' });
 }

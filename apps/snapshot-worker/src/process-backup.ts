@@ -16,7 +16,7 @@ import {
 import {
   isStoreOutage,
   resolveOutageDeadline,
-  outageError,
+  makeOutageRetryableUntil,
   runWithCancellationCheck,
 } from '@etcd-kloset/platform';
 import { DelayedError, type Job } from 'bullmq';
@@ -68,15 +68,15 @@ export async function processBackup(
     return await runWithCancellationCheck(
       () => requireAttemptStillActive(run),
       signal,
-      async (allowed) => {
+      async (cancellationSignal) => {
         if (job.data.step === 'read') {
           await requireWritableStore(run);
-          await readClusterAndStageChunks(run, allowed);
+          await readClusterAndStageChunks(run, cancellationSignal);
           // The store was reachable, so any earlier outage is over.
           await job.updateData({ ...job.data, step: 'commit', outageSince: undefined });
         }
         await waitForChildren(run.redis, job, token);
-        return await commitBackup(run, allowed);
+        return await commitBackup(run, cancellationSignal);
       },
     );
   } catch (error) {
@@ -120,10 +120,15 @@ export async function handleFailure(run: BackupRun, error: unknown): Promise<unk
   if (isStoreOutage(error)) return await delayForOutage(run, error);
   const { job } = run;
   // A chunk had no valid MAC, so the next attempt encrypts and stores its chunks without other workers.
-  const isUnvouched = error.code === 'staging.not-authentic';
-  if (isUnvouched || (job.data.step === 'commit' && LOST_STAGING_CODES.has(error.code))) {
-    const encryptsItself = isUnvouched || job.data.sealsItself;
-    await job.updateData({ ...job.data, step: 'read', sealsItself: encryptsItself, outageSince: undefined });
+  const hasInvalidChunkMac = error.code === 'staging.not-authentic';
+  if (hasInvalidChunkMac || (job.data.step === 'commit' && LOST_STAGING_CODES.has(error.code))) {
+    const encryptsInProcess = hasInvalidChunkMac || job.data.sealsItself;
+    await job.updateData({
+      ...job.data,
+      step: 'read',
+      sealsItself: encryptsInProcess,
+      outageSince: undefined,
+    });
   }
   return error;
 }
@@ -149,7 +154,7 @@ async function delayForOutage(
   error: KlosetError,
 ): Promise<unknown> {
   const deadline = await resolveOutageDeadline(job, config.limits.storeOutage);
-  if (Date.now() >= deadline) return outageError(error, deadline);
+  if (Date.now() >= deadline) return makeOutageRetryableUntil(error, deadline);
   const pauseMs = backOffMs(QUEUE_POLICIES.backups.backOff, job.attemptsStarted);
   log.warn('The store is unavailable. The backup will wait for it.', { pause_ms: pauseMs, error });
   // Record the error where BullMQ keeps that of a failed attempt, so that the API shows it.

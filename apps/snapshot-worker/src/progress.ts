@@ -21,20 +21,20 @@ export interface ProgressReporter {
 
 export function createProgressReporter(run: BackupRun): ProgressReporter {
   const chunks = { cut: 0, stored: 0 };
-  let now: BackupProgress = { stage: 'connect', streamBytes: 0, chunks, storedBytes: 0 };
+  let currentProgress: BackupProgress = { stage: 'connect', streamBytes: 0, chunks, storedBytes: 0 };
   let reportedProgress: BackupProgress | undefined;
   let publishPromise = Promise.resolve();
 
   const publishIfChanged = async (): Promise<void> => {
-    if (now === reportedProgress) return;
-    reportedProgress = now;
-    await publishProgress(run, { ...now, chunks: { ...chunks } });
+    if (currentProgress === reportedProgress) return;
+    reportedProgress = currentProgress;
+    await publishProgress(run, { ...currentProgress, chunks: { ...chunks } });
   };
   const timer = setInterval(() => {
     publishPromise = publishPromise.then(publishIfChanged);
   }, REPORT_INTERVAL_MS);
   const updateProgress = (change: Partial<BackupProgress>): void => {
-    now = { ...now, ...change };
+    currentProgress = { ...currentProgress, ...change };
   };
   return {
     observe: (progress) => {
@@ -50,7 +50,7 @@ export function createProgressReporter(run: BackupRun): ProgressReporter {
     },
     stored: ({ size }) => {
       chunks.stored++;
-      updateProgress({ storedBytes: now.storedBytes + size });
+      updateProgress({ storedBytes: currentProgress.storedBytes + size });
     },
     stage: (stage) => updateProgress({ stage }),
     end: async () => {
@@ -61,7 +61,7 @@ export function createProgressReporter(run: BackupRun): ProgressReporter {
 }
 
 /** Publishes that all chunks are stored and the commit has started. */
-export async function reportCommit(
+export async function publishCommitProgress(
   run: BackupRun,
   storedChunks: ReadonlyMap<number, StoredChunk>,
 ): Promise<void> {

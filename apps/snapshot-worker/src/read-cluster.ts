@@ -1,5 +1,5 @@
 import { addChild, emitOnce } from '@etcd-kloset/jobs/internal';
-import { clusterByName, EXTRA_BASE_FULL_EVERY_MS, isExtraBase } from '@etcd-kloset/kloset';
+import { clusterByName, EXTRA_BASE_FULL_EVERY_MS, isExtraBaseSnapshot } from '@etcd-kloset/kloset';
 import {
   draftSnapshot,
   type MakeSink,
@@ -31,19 +31,19 @@ export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSig
   const startedAt = performance.now();
   const eventData = { backup, attempt: attempt!, cluster, store };
   await emitOnce(redis, 'backup.started', eventData, { traceparent: getActiveTraceparent() });
-  const definition = await readConfirmedDefinition(run);
+  const definition = await readDefinitionFromStore(run);
   const openedStore = await stores.open(store, 'backup');
   const progress = createProgressReporter(run);
   // Stops the listener for stored chunks when this step ends for any reason.
-  const readEnd = new AbortController();
-  const whileReading = AbortSignal.any([signal, readEnd.signal]);
+  const readStepController = new AbortController();
+  const readStepSignal = AbortSignal.any([signal, readStepController.signal]);
   try {
     await runInSpan(
       telemetry.tracer,
       'read',
       { 'kloset.cluster': cluster, 'kloset.store': store },
       async () => {
-        const draft = await buildDraft(run, definition, openedStore, progress, whileReading);
+        const draft = await buildDraft(run, definition, openedStore, progress, readStepSignal);
         progress.stage('wait');
         await stageDraft(run, clusterByName(openedStore.store, openedStore.ring, cluster), draft, signal);
         metrics.streamBytes.add(draft.summary.bytes.stream);
@@ -52,7 +52,7 @@ export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSig
       },
     );
   } finally {
-    readEnd.abort();
+    readStepController.abort();
     await progress.end();
   }
   metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'read' });
@@ -62,7 +62,7 @@ export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSig
  * Reads the cluster's definition from the store, because a tampered Redis cache could redirect the password.
  * The job must name the cluster's own store, so that a forged job cannot send the data to another one.
  */
-async function readConfirmedDefinition({ job, registry }: BackupRun): Promise<RegisteredCluster> {
+async function readDefinitionFromStore({ job, registry }: BackupRun): Promise<RegisteredCluster> {
   const { cluster, store } = job.data;
   const definition = await registry.getFromStore(cluster);
   if (definition === undefined) {
@@ -118,7 +118,7 @@ async function buildDraft(
     },
     fullEveryMs:
       (definition.fullEverySeconds && definition.fullEverySeconds * 1000) ??
-      (isExtraBase(job.data) ? EXTRA_BASE_FULL_EVERY_MS : undefined),
+      (isExtraBaseSnapshot(job.data) ? EXTRA_BASE_FULL_EVERY_MS : undefined),
     labels: { ...definition.labels, ...job.data.labels },
     attach: await resolveAttachments(definition, secrets.folder),
     encryptedAttachments: [...attachments, ...hostFiles],
@@ -126,7 +126,7 @@ async function buildDraft(
     spoolBytes: limits.spoolBytes,
     stallTimeoutMs: limits.stallTimeout,
     signal,
-    progress: (now) => progress.observe(now),
+    progress: (currentProgress) => progress.observe(currentProgress),
     note: (sentence) => log.debug(sentence),
     warn,
     makeSink:

@@ -21,9 +21,9 @@ export async function requireWritableStore({
   stores,
 }: Pick<BackupRun, 'job' | 'redis' | 'stores'>): Promise<void> {
   const { cluster, store } = job.data;
-  const fullRecord = await new FullStores(redis).get(store);
-  if (fullRecord !== undefined)
-    throw new StorageError('storage.full', fullRecord.error.message, fullRecord.error);
+  const storeFullRecord = await new FullStores(redis).get(store);
+  if (storeFullRecord !== undefined)
+    throw new StorageError('storage.full', storeFullRecord.error.message, storeFullRecord.error);
   if (!PERMISSION_ERRORS.has(parseJobFailure(job)?.code ?? '')) return;
   const { storage, ring } = await stores.open(store, 'backup');
   await probeWrite(storage, clusterPrefix(ring.clusterIdOf(cluster)));

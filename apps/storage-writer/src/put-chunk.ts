@@ -5,7 +5,7 @@ import {
   isStoreOutage,
   type Metrics,
   resolveOutageDeadline,
-  outageError,
+  makeOutageRetryableUntil,
   type StorePool,
   runWithCancellationCheck,
 } from '@etcd-kloset/platform';
@@ -38,7 +38,7 @@ export async function putChunk(
   const { metrics, redis, staging, stores } = context;
   const { chunk, store, cluster, digest, size } = job.data;
   const requireNotCancelled = (): Promise<void> => assertNotCancelled(redis, chunk.backup);
-  return await runWithCancellationCheck(requireNotCancelled, signal, async (allowed) => {
+  return await runWithCancellationCheck(requireNotCancelled, signal, async (cancellationSignal) => {
     const state = await staging.stateOf(chunk);
     if (state.form === 'stored' || state.form === 'superseded') return { outcome: state.form };
     const bytes = state.form === 'sealed' ? await staging.getSealed(chunk, digest) : undefined;
@@ -50,14 +50,14 @@ export async function putChunk(
     const startedAt = performance.now();
     try {
       const { storage } = await stores.openWithoutKey(store);
-      const outcome = await putObject(storage, chunkName(cluster, digest), bytes, allowed);
+      const outcome = await putObject(storage, chunkName(cluster, digest), bytes, cancellationSignal);
       if (outcome === 'created') {
         metrics.storedBytes.add(size);
         releaseBuffer(bytes);
       }
     } catch (error) {
       if (!isStoreOutage(error)) throw error;
-      throw outageError(error, await resolveOutageDeadline(job, context.storeOutageMs));
+      throw makeOutageRetryableUntil(error, await resolveOutageDeadline(job, context.storeOutageMs));
     }
     metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'put' });
     return { outcome: (await staging.stored(chunk, { digest, size })) ? 'stored' : 'superseded' };

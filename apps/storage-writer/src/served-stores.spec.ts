@@ -1,12 +1,12 @@
-import { configurationFrom, type ConfigurationInput } from '@etcd-kloset/platform';
-import { listServedStores, listServedTargets } from './served-stores.ts';
+import { buildConfigurationFromObject, type ConfigurationInput } from '@etcd-kloset/platform';
+import { listServedStores, listServedReplicationTargets } from './served-stores.ts';
 
 const stores: ConfigurationInput['stores'] = {
   disk: { url: '/backups/one' },
   'other-disk': { url: '/backups/two' },
 };
 const served = (storage: NonNullable<ConfigurationInput['workers']>['storage']): string[] =>
-  listServedStores(configurationFrom({ stores, workers: { storage } })).map(({ name }) => name);
+  listServedStores(buildConfigurationFromObject({ stores, workers: { storage } })).map(({ name }) => name);
 
 describe('a storage writer', () => {
   it('serves all stores by default', () => {
@@ -24,8 +24,8 @@ describe('a storage writer', () => {
 describe('snapshot copies', () => {
   it('are made by the writer that serves the target store', () => {
     const targets = (storage: NonNullable<ConfigurationInput['workers']>['storage']): string[] =>
-      listServedTargets(
-        configurationFrom({
+      listServedReplicationTargets(
+        buildConfigurationFromObject({
           stores: {
             disk: { url: '/backups/one', replicateTo: ['offsite', 'other-disk'] },
             'other-disk': { url: '/backups/two', replicateTo: ['offsite'] },

@@ -16,7 +16,9 @@ export function listServedStores({
 }
 
 /** The served stores that are replication targets. */
-export function listServedTargets(config: Pick<Configuration, 'stores' | 'workers'>): StoreConfig[] {
+export function listServedReplicationTargets(
+  config: Pick<Configuration, 'stores' | 'workers'>,
+): StoreConfig[] {
   const targets = new Set(Object.values(config.stores).flatMap(({ replicateTo }) => replicateTo));
   return listServedStores(config).filter(({ name }) => targets.has(name));
 }

@@ -30,8 +30,8 @@ export async function runScheduledCheck(
   const { store } = job.data;
   const startedAt = new Date(job.timestamp).toISOString();
   const openedStore = await stores.open(store, 'keep');
-  const folders = await listClusterIds(openedStore.store);
-  const names = new Map(
+  const clusterIds = await listClusterIds(openedStore.store);
+  const clusterNamesById = new Map(
     (await listClusters(openedStore.store, openedStore.ring)).map((each) => [each.cluster.id, each.name]),
   );
   const clusters: CheckRun['clusters'][number][] = [];
@@ -40,8 +40,8 @@ export async function runScheduledCheck(
     { objects: 0, bytes: 0 },
   ];
   let reportFailure: Error | undefined;
-  for (const folder of folders) {
-    if (job.attemptsStarted > 1 && (await hasReportSince(openedStore, folder, job.timestamp))) continue;
+  for (const folder of clusterIds) {
+    if (job.attemptsStarted > 1 && (await hasCheckReportSince(openedStore, folder, job.timestamp))) continue;
     const result = await checkStore(openedStore.store, {
       ring: openedStore.ring,
       cluster: folder,
@@ -55,17 +55,22 @@ export async function runScheduledCheck(
       readTotals[key] += result[key];
       frozenTotals[key] += result.frozen[key];
     }
-    const cluster = names.get(folder) ?? folder;
+    const cluster = clusterNamesById.get(folder) ?? folder;
     for (const reason of result.warnings) log.warn('A check reported a warning.', { store, cluster, reason });
-    const snapshots = new Set(result.problems.flatMap(({ neededBy }) => neededBy)).size;
-    const clusterResult = { cluster, problems: result.problems.length, snapshots };
+    const affectedSnapshotCount = new Set(result.problems.flatMap(({ neededBy }) => neededBy)).size;
+    const clusterResult = { cluster, problems: result.problems.length, snapshots: affectedSnapshotCount };
     clusters.push({ ...clusterResult, at: new Date().toISOString() });
     if (result.sound) continue;
     logProblems(log, store, cluster, result);
     await emitEvent(redis, 'store.damaged', { ...clusterResult, store });
   }
-  const problems = clusters.reduce((sum, each) => sum + each.problems, 0);
-  await emitEvent(redis, 'store.checked', { store, clusters: folders.length, problems, ...readTotals });
+  const problemCount = clusters.reduce((sum, each) => sum + each.problems, 0);
+  await emitEvent(redis, 'store.checked', {
+    store,
+    clusters: clusterIds.length,
+    problems: problemCount,
+    ...readTotals,
+  });
   const run = {
     startedAt,
     finishedAt: new Date().toISOString(),
@@ -86,11 +91,15 @@ export async function runScheduledCheck(
   );
 }
 
-async function hasReportSince({ store, ring }: OpenedStore, folder: string, since: number): Promise<boolean> {
-  const reports: string[] = [];
+async function hasCheckReportSince(
+  { store, ring }: OpenedStore,
+  folder: string,
+  since: number,
+): Promise<boolean> {
+  const reportIds: string[] = [];
   for await (const { name } of store.storage.list(`${clusterPrefix(folder)}reports/`))
-    reports.push(parseObjectName(name).id);
-  const lastReport = await readLastCheckReport(clusterById(store, ring, folder), reports);
+    reportIds.push(parseObjectName(name).id);
+  const lastReport = await readLastCheckReport(clusterById(store, ring, folder), reportIds);
   return lastReport !== undefined && Date.parse(lastReport.time) >= since;
 }
 

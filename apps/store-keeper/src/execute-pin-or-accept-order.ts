@@ -10,22 +10,22 @@ import {
   requireCurrentMaintenanceKey,
   unpinSnapshot,
 } from '@etcd-kloset/kloset';
-import { type Boot, PlatformError, isOrderSigned } from '@etcd-kloset/platform';
+import { type Boot, PlatformError, isOrderSignedAndUnexpired } from '@etcd-kloset/platform';
 
 /**
  * Executes a pin, unpin or accept order if the API has signed it. It is idempotent.
  *
  * @throws PlatformError `order.not-authentic`; KlosetStoreError `snapshot.not-found`
  */
-export async function executeOrder(
+export async function executePinOrAcceptOrder(
   { definitionKeys, stores }: Pick<Boot, 'definitionKeys' | 'stores'>,
-  name: string,
+  storeName: string,
   task: OrderKind,
   { signature, ...order }: Order,
   signal: AbortSignal,
 ): Promise<void> {
-  const { store, ring } = await stores.open(name, 'keep');
-  if (!isOrderSigned(definitionKeys, { ...order, store: store.id, task }, signature))
+  const { store, ring } = await stores.open(storeName, 'keep');
+  if (!isOrderSignedAndUnexpired(definitionKeys, { ...order, store: store.id, task }, signature))
     throw unsignedOrderError(task);
   // Warnings about the key are ignored here, because every prune logs them.
   await requireCurrentMaintenanceKey(store, ring, () => undefined);

@@ -12,17 +12,17 @@ import {
   listClusterObjects,
   newTimestampedId,
   pinSnapshot,
-  renewFolderFiles,
-  snapshotName,
+  renewRootCopyAndIdleFlags,
+  snapshotRecordName,
 } from '@etcd-kloset/kloset';
 import { newStore, type NewStore, sampleSummary } from '@etcd-kloset/kloset/testing';
 import {
   type Boot,
-  configurationFrom,
+  buildConfigurationFromObject,
   createLogger,
   createServiceInfrastructure,
   FullStores,
-  newDefinitionKeys,
+  generateDefinitionKeyPair,
   parseDefinitionKeys,
   signOrder,
 } from '@etcd-kloset/platform';
@@ -46,7 +46,7 @@ const folder = temporaryFolder();
 const file = (name: string): string => path.join(folder, name);
 const DAY_MS = 86_400_000;
 const TODAY_MS = Math.floor(Date.now() / DAY_MS) * DAY_MS;
-const signing = newDefinitionKeys();
+const signing = generateDefinitionKeyPair();
 
 /** The snapshots of the store, with their age in days. Only `expired` has a chunk. */
 const AGES = { expired: 4, pinned: 3, newest: 2 } as const;
@@ -88,7 +88,7 @@ await describeWith(
       const storage = await openStorage(file('store'), { create: true });
       made = await newStore(storage);
       const cluster = clusterByName(made.store, made.ring, 'prod');
-      await renewFolderFiles(cluster, await listClusterObjects(cluster));
+      await renewRootCopyAndIdleFlags(cluster, await listClusterObjects(cluster));
       const chunk = randomBytes(1000);
       const need = { kind: 'chunk', digest: hash('sha256', chunk, 'hex'), size: chunk.length } as const;
       await storage.put(chunkName(cluster.id, need.digest), chunk);
@@ -105,7 +105,7 @@ await describeWith(
         });
         const map = { rowChunks: [], tables: [], bucketChunks: [] };
         await storage.put(
-          snapshotName(cluster.id, id),
+          snapshotRecordName(cluster.id, id),
           encryptRecord(made.ring, cluster.id, summary, map, snapshot === 'expired' ? [need] : []),
         );
       }
@@ -151,7 +151,7 @@ await describeWith(
       use: (worker: MaintenanceProcessor, boot: Boot) => Promise<Result>,
     ): Promise<Result> {
       process.env = { ...env, ...keys };
-      const config = configurationFrom({
+      const config = buildConfigurationFromObject({
         redis: { url: redis.url, allowNoPersistence: true },
         stores: {
           main: { url: minio.url(bucket), maintenanceKeyFile: file('keeper'), retention: { keepLast: 1 } },

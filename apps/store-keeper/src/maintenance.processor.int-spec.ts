@@ -21,18 +21,18 @@ import {
   newTimestampedId,
   putSegment,
   encryptRecord,
-  snapshotName,
+  snapshotRecordName,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { newStore, type NewStore, sampleSummary } from '@etcd-kloset/kloset/testing';
 import {
   type Boot,
   type ConfigurationInput,
-  configurationFrom,
+  buildConfigurationFromObject,
   createServiceInfrastructure,
   createLogger,
   parseDefinitionKeys,
-  newDefinitionKeys,
+  generateDefinitionKeyPair,
   signOrder,
 } from '@etcd-kloset/platform';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
@@ -42,7 +42,7 @@ import { MaintenanceProcessor } from './maintenance.processor.ts';
 const folder = temporaryFolder();
 
 const HOUR_MS = 3_600_000;
-const signing = newDefinitionKeys();
+const signing = generateDefinitionKeyPair();
 const api = parseDefinitionKeys(signing.signingKey, signing.publicKey);
 
 await describeWith(requireRedis(), 'the maintenance worker', (program) => {
@@ -82,7 +82,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     offsite: StoreInput = {},
     before?: () => Promise<void>,
   ): Promise<void> {
-    const config = configurationFrom({
+    const config = buildConfigurationFromObject({
       redis: { url: server.url, allowNoPersistence: true },
       stores: {
         main: { url: at('main'), maintenanceKeyFile: at('keeper'), ...main },
@@ -123,7 +123,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
         chunks: { new: 0, total: 0 },
         ...changes(count - 1 - ago),
       });
-      const name = snapshotName(id, summary.id);
+      const name = snapshotRecordName(id, summary.id);
       await storage.put(
         name,
         encryptRecord(made.ring, id, summary, { rowChunks: [], tables: [], bucketChunks: [] }, []),
@@ -226,7 +226,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     expect(held('wiped')).toEqual(ids);
     expect((await events()).map(({ type }) => type)).toContain('retention.stopped');
 
-    const thief = newDefinitionKeys();
+    const thief = generateDefinitionKeyPair();
     const false_ = parseDefinitionKeys(thief.signingKey, thief.publicKey);
     expect(await order('accept', 'wiped', ids[5]!, false_)).toContain('order.not-authentic');
     expect(await order('pin', 'wiped', ids[0]!)).toBeUndefined();

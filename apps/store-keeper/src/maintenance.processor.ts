@@ -22,15 +22,15 @@ import {
   isStoreOutage,
   startBackgroundLoop,
   resolveOutageDeadline,
-  outageError,
+  makeOutageRetryableUntil,
   openPerStoreQueues,
   startQueueWorker,
 } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Job, type Worker } from 'bullmq';
 import { runScheduledCheck } from './check-store.ts';
-import { executeOrder } from './execute-pin-or-accept-order.ts';
-import { pruneStore } from './prune-store.ts';
+import { executePinOrAcceptOrder } from './execute-pin-or-accept-order.ts';
+import { applyRetentionAndPrune } from './prune-store.ts';
 
 const SCHEDULE_INTERVAL_MS = 60_000;
 const DAY_MS = 24 * 3_600_000;
@@ -54,12 +54,15 @@ export class MaintenanceProcessor extends QueueProcessor {
   async process(job: Job<MaintenanceJob, unknown>, signal: AbortSignal): Promise<unknown> {
     const { store, task, order } = job.data;
     try {
-      if (task === 'prune') return await pruneStore(this.boot, store, signal);
+      if (task === 'prune') return await applyRetentionAndPrune(this.boot, store, signal);
       if (task === 'check') return await runScheduledCheck(this.boot, job, signal);
-      await executeOrder(this.boot, store, task, order!, signal);
+      await executePinOrAcceptOrder(this.boot, store, task, order!, signal);
     } catch (error) {
       if (!isStoreOutage(error)) throw error;
-      throw outageError(error, await resolveOutageDeadline(job, this.boot.config.limits.storeOutage));
+      throw makeOutageRetryableUntil(
+        error,
+        await resolveOutageDeadline(job, this.boot.config.limits.storeOutage),
+      );
     }
     // Accepting a cluster's snapshots resumes retention, so prune now instead of at the next scheduled time.
     if (task === 'accept')
@@ -82,7 +85,8 @@ export class MaintenanceProcessor extends QueueProcessor {
     const scheduler = startBackgroundLoop(
       { name: 'maintenance schedule', log, everyMs: SCHEDULE_INTERVAL_MS },
       async () => {
-        for (const store of storesToServe) if (!store.maintenance.paused) await this.#schedule(store);
+        for (const store of storesToServe)
+          if (!store.maintenance.paused) await this.#scheduleStoreMaintenance(store);
       },
     );
     this.#scheduler = scheduler;
@@ -106,7 +110,7 @@ export class MaintenanceProcessor extends QueueProcessor {
     await this.#queues.close();
   }
 
-  async #schedule(store: StoreConfig): Promise<void> {
+  async #scheduleStoreMaintenance(store: StoreConfig): Promise<void> {
     const { log, redis, stores } = this.boot;
     if (stores.can(store.name, 'keep')) {
       this.#withoutKey.delete(store.name);

@@ -11,7 +11,7 @@ import {
 import {
   type Cluster,
   clusterById,
-  deferMarkersIfFull,
+  withMarkersBufferedIfFull,
   listClusterIds,
   applyForgetPlan,
   type ForgetPlan,
@@ -52,24 +52,28 @@ interface Forgotten {
  * - A suspicious history or an unavailable store leaves the cluster's snapshots untouched.
  * - Events are emitted only after the records are removed.
  */
-export async function pruneStore(context: Context, store: string, signal: AbortSignal): Promise<PruneRun> {
+export async function applyRetentionAndPrune(
+  context: Context,
+  store: string,
+  signal: AbortSignal,
+): Promise<PruneRun> {
   const { config, redis, registry, stores } = context;
   const startedAt = new Date().toISOString();
   const openedStore = await stores.open(store, 'keep');
   await requireCurrentMaintenanceKey(openedStore.store, openedStore.ring, (reason) => {
     context.log.warn('There is a problem with the maintenance key of a store.', { store, reason });
   });
-  const deferringStore = deferMarkersIfFull(openedStore.store);
+  const deferringStore = withMarkersBufferedIfFull(openedStore.store);
   const definitions = new Map(
     (await registry.list()).map((cluster) => [openedStore.ring.clusterIdOf(cluster.name), cluster]),
   );
   const { retention, retentionFor, maintenance } = config.stores[store]!;
-  const isLimited =
+  const hasRetentionPolicy =
     retention !== undefined ||
     retentionFor.length > 0 ||
     Object.values(config.clusters).some((each) => each.store === store && each.retention !== undefined);
   const forgetResults = await mapConcurrently(
-    isLimited ? await listClusterIds(openedStore.store) : [],
+    hasRetentionPolicy ? await listClusterIds(openedStore.store) : [],
     CLUSTERS_AT_ONCE,
     async (folder) => {
       signal.throwIfAborted();
@@ -80,7 +84,7 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
       ] as const;
     },
   );
-  const names = new Map([
+  const clusterNamesById = new Map([
     ...[...definitions].map(([folder, { name }]) => [folder, name] as const),
     ...forgetResults.flatMap(([folder, clusterResult]) =>
       clusterResult === undefined ? [] : [[folder, clusterResult.name] as const],
@@ -104,7 +108,13 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
       ...clusters.flatMap(({ cluster, stopped }): StoppedCluster[] =>
         stopped === undefined
           ? []
-          : [{ cluster: names.get(cluster) ?? cluster, what: 'prune', error: toJobFailure(stopped) }],
+          : [
+              {
+                cluster: clusterNamesById.get(cluster) ?? cluster,
+                what: 'prune',
+                error: toJobFailure(stopped),
+              },
+            ],
       ),
     ],
   };
@@ -112,7 +122,7 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
     for (const reason of warnings)
       context.log.warn('Pruning reported a warning for a cluster.', {
         store,
-        cluster: names.get(cluster) ?? cluster,
+        cluster: clusterNamesById.get(cluster) ?? cluster,
         reason,
       });
   await emitPruneEvents(
@@ -139,7 +149,7 @@ async function applyRetention(
   try {
     let retentionPlan = await planRetention(context, store, cluster, knownDefinition, signal);
     if (retentionPlan === undefined) return undefined;
-    name = knownDefinition?.name ?? readClusterName(cluster, retentionPlan.plan);
+    name = knownDefinition?.name ?? findClusterNameInPlan(cluster, retentionPlan.plan);
     if (retentionPlan.plan.decisions.some(({ keep }) => !keep)) {
       // Redis may have an outdated definition, whose labels select another policy.
       const storedDefinition = await registry.getFromStore(name);
@@ -173,7 +183,7 @@ function describeRetentionStop(cluster: string, { code, message }: RetentionAnom
  * The cluster name from the newest snapshot whose name matches the folder. The match is checked because a key that is
  * limited to one cluster's folder can write any name into a snapshot.
  */
-function readClusterName({ id, ring }: Cluster, { decisions }: Pick<ForgetPlan, 'decisions'>): string {
+function findClusterNameInPlan({ id, ring }: Cluster, { decisions }: Pick<ForgetPlan, 'decisions'>): string {
   return (
     decisions.findLast(({ snapshot }) => ring.clusterIdOf(snapshot.cluster) === id)?.snapshot.cluster ?? id
   );
@@ -181,16 +191,16 @@ function readClusterName({ id, ring }: Cluster, { decisions }: Pick<ForgetPlan, 
 
 function summarizePrune(clusters: readonly PrunedCluster[]): Pick<PruneRun, 'removed' | 'freed' | 'waiting'> {
   const freedTotals = { objects: 0, bytes: 0 };
-  const waitingClusters = new Map<string, PruneRun['waiting'][number]>();
+  const waitingTotalsByReason = new Map<string, PruneRun['waiting'][number]>();
   for (const cluster of clusters) {
     freedTotals.objects += cluster.freed.objects;
     freedTotals.bytes += cluster.freed.bytes;
     for (const { why, objects, bytes, from } of cluster.waiting) {
-      const previousTotals = waitingClusters.get(why) ?? { why, objects: 0, bytes: 0, from: undefined };
+      const previousTotals = waitingTotalsByReason.get(why) ?? { why, objects: 0, bytes: 0, from: undefined };
       const [earliestTime] = [previousTotals.from, from?.toISOString()]
         .filter((time) => time !== undefined)
         .sort();
-      waitingClusters.set(why, {
+      waitingTotalsByReason.set(why, {
         why,
         objects: previousTotals.objects + objects,
         bytes: previousTotals.bytes + bytes,
@@ -199,7 +209,7 @@ function summarizePrune(clusters: readonly PrunedCluster[]): Pick<PruneRun, 'rem
     }
   }
   const removedCount = clusters.reduce((sum, cluster) => sum + cluster.removed.length, 0);
-  return { removed: removedCount, freed: freedTotals, waiting: [...waitingClusters.values()] };
+  return { removed: removedCount, freed: freedTotals, waiting: [...waitingTotalsByReason.values()] };
 }
 
 /**

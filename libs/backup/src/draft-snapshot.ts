@@ -21,7 +21,7 @@ import {
   preferAbortReason,
   type Observer,
   WorkerThreads,
-  requireSaneClock,
+  requireClockInSyncWithStore,
   timeStage,
 } from '@etcd-kloset/snapshot-io';
 import { type AttachOptions, readAttachedFiles } from './attachments/read-attachments.ts';
@@ -35,7 +35,7 @@ import { type RecordOptions } from './5-commit/draft-record.ts';
 import { renewKeyFileCopies, readParent, type ReadParent } from './4-store/parent-snapshot.ts';
 import { describeSourceCluster } from './1-take/describe-source.ts';
 import { getMemberLabel, spoolSnapshotStream } from './1-take/spool-snapshot-stream.ts';
-import { makeDraft } from './stream-to-draft.ts';
+import { storeChunksAndDraftRecord } from './stream-to-draft.ts';
 
 export interface BackupOptions extends Observer, AttachOptions {
   /**
@@ -105,14 +105,14 @@ export async function withDraft<Sink extends ChunkSink, Result>(
   makeSink: MakeSink<Sink>,
   useDraft: (drafted: Drafted<Sink>) => Promise<Result>,
 ): Promise<Result> {
-  const refusalController = new AbortController();
+  const earlyAbortController = new AbortController();
   const signal =
     options.signal === undefined
-      ? refusalController.signal
-      : AbortSignal.any([options.signal, refusalController.signal]);
+      ? earlyAbortController.signal
+      : AbortSignal.any([options.signal, earlyAbortController.signal]);
   const cleanups: (() => unknown)[] = [];
   try {
-    const backup = await beginBackup(options, refusalController, signal, cleanups);
+    const backup = await beginBackup(options, earlyAbortController, signal, cleanups);
     const draftResult =
       (await draftIncrementalSnapshot(backup, makeSink)) ?? (await draftFullSnapshot(backup, makeSink));
     const result = await useDraft(draftResult);
@@ -161,7 +161,7 @@ interface Backup {
 /** Opens the store and connects to the cluster in parallel. */
 async function beginBackup(
   options: BackupOptions,
-  refused: AbortController,
+  earlyAbortController: AbortController,
   signal: AbortSignal,
   toClose: (() => unknown)[],
 ): Promise<Backup> {
@@ -179,13 +179,13 @@ async function beginBackup(
   // Nothing may throw until this promise has a handler, because an unhandled rejection would end the process.
   const cluster = openCluster(options);
   // A wrong clock or a read-only store aborts the stream early.
-  const isSane = cluster.then(({ store }) => requireSaneClock(store.storage, now));
-  isSane.catch((error: unknown) => refused.abort(error));
+  const clockCheck = cluster.then(({ store }) => requireClockInSyncWithStore(store.storage, now));
+  clockCheck.catch((error: unknown) => earlyAbortController.abort(error));
   // Read the parent while the stream is being received.
   const parent = cluster.then((opened) => readParent(opened, warn));
   parent.catch((error: unknown) => {
     // With a revoked key, the snapshot would not be trusted, so stop reading.
-    if (error instanceof KlosetStoreError && error.code === 'key.ended') refused.abort(error);
+    if (error instanceof KlosetStoreError && error.code === 'key.ended') earlyAbortController.abort(error);
   });
   const keyFileRenewal = renewKeyFileCopies(cluster, parent);
   const client = await timeStage(options, 'connect', connectEtcd({ ...options.connection, signal }));
@@ -200,7 +200,7 @@ async function beginBackup(
     startedAt,
     verifyChangeLog,
     onGap,
-    clockOffset: isSane,
+    clockOffset: clockCheck,
     readClusterRevision: () => client.linearizableRevision().then(Number, () => undefined),
     signal: options.signal,
   };
@@ -210,7 +210,7 @@ async function beginBackup(
     client,
     cluster,
     parent,
-    isSane,
+    isSane: clockCheck,
     keyFileRenewal,
     recorded: recordOptions,
     now,
@@ -282,7 +282,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
   await opening.isSane;
   const cluster = await opening.cluster;
   const sink = makeSink(threads, cluster);
-  const draftResult = await makeDraft({
+  const draftResult = await storeChunksAndDraftRecord({
     ...recorded,
     cluster,
     intake,
@@ -301,10 +301,10 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     },
     prove: async (rows, { revision, compactRevision }) => {
       const answers = (await pendingHashes?.waitForAnswers(compactRevision)) ?? [];
-      const voters = rankedMembers.filter(({ member }) => !member.isLearner).length;
+      const voterCount = rankedMembers.filter(({ member }) => !member.isLearner).length;
       const verdict = await compareHashes(
         answers,
-        { rows, revision, compactRevision, voters, scope },
+        { rows, revision, compactRevision, voters: voterCount, scope },
         options.signal,
       );
       warnAboutUnansweredVoters(verdict, rankedMembers, recorded.warn);
@@ -334,8 +334,11 @@ function warnAboutUnansweredVoters(
 ): void {
   for (const { member, why: reason } of silent) {
     // Members that were down before the backup began have already been reported.
-    const isKnown = ranked.some((each) => each.member.id === member.id && each.excluded !== undefined);
-    if (!isKnown) warn(`member ${getMemberLabel(member)} did not take part in the verification: ${reason}`);
+    const isAlreadyReported = ranked.some(
+      (each) => each.member.id === member.id && each.excluded !== undefined,
+    );
+    if (!isAlreadyReported)
+      warn(`member ${getMemberLabel(member)} did not take part in the verification: ${reason}`);
   }
 }
 

@@ -10,6 +10,6 @@ export { backupCluster, requireProof } from './backup.ts';
 export { type BackupOptions, createBackupThreads, draftSnapshot, type MakeSink } from './draft-snapshot.ts';
 export { type ImportedFile, importFile, type ImportOptions, importSnapshot } from './import/import-file.ts';
 export { type FileOutcome, importFolder } from './import/import-folder.ts';
-export { makeDraft } from './stream-to-draft.ts';
+export { storeChunksAndDraftRecord } from './stream-to-draft.ts';
 export { type ClusterProbe, probeCluster } from './probe/probe-cluster.ts';
 export { verifyChunkMac, computeChunkMac } from './staging/chunk-mac.ts';

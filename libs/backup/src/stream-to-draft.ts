@@ -24,7 +24,7 @@ import {
   selectReusableParentChunks,
   readParent,
   type ReadParent,
-  findChunksInMinimumStorage,
+  findChunksUnderMinStorageDuration,
 } from './4-store/parent-snapshot.ts';
 import { type MadeDraft } from './4-store/snapshot-draft.ts';
 import { convertBlocksToRows } from './4-store/blocks-as-rows.ts';
@@ -33,7 +33,7 @@ import { storeRows } from './4-store/store-rows.ts';
 import { storeBuckets } from './4-store/store-buckets-and-attachments.ts';
 import {
   type ChosenParent,
-  draftRecord,
+  buildSnapshotDraft,
   type RecordOptions,
   createWarnCallback,
 } from './5-commit/draft-record.ts';
@@ -53,31 +53,31 @@ export interface MakeDraftOptions extends RecordOptions {
 }
 
 /** Splits a scanned stream into chunks, passes them to the sink, and drafts the record. */
-export async function makeDraft(options: MakeDraftOptions): Promise<MadeDraft> {
+export async function storeChunksAndDraftRecord(options: MakeDraftOptions): Promise<MadeDraft> {
   const { cluster, intake, signal } = options;
   const { analysis } = intake;
-  if (!analysis.decoded) return draftOpaque(options, analysis.reason);
+  if (!analysis.decoded) return storeAndDraftOpaqueSnapshot(options, analysis.reason);
 
   const rows = RowRuns.fromShared(RowLog.fromShared(analysis.log), analysis.runs);
   const pendingVerdict = timeStage(options, 'prove', options.prove(rows, analysis));
   // Awaited below. If storing fails first, a failure of the verification is irrelevant.
   pendingVerdict.catch(() => undefined);
   const parent = await timeStage(options, 'parent', chooseParent(options, 'rows'));
-  const storingBuckets = storeOtherBuckets(cluster, analysis.others, options.isBasis);
+  const storingBuckets = storeNonKeyBuckets(cluster, analysis.others, options.isBasis);
   // A failure to store the rows is reported first.
   storingBuckets.catch(() => undefined);
   const storedRows = await timeStage(options, 'store', storeDecodedRows(options, rows, parent));
   const bucketChunks = await storingBuckets;
   const verdict = await unlessAborted(pendingVerdict, signal);
   if (verdict.decodingIsWrong) {
-    return draftOpaque(
+    return storeAndDraftOpaqueSnapshot(
       options,
       verdict.reason ?? "the decoded rows do not match the source member's hash",
       analysis,
       verdict,
     );
   }
-  const draft = await draftRecord(withLargestPrefixes(options, rows, analysis), parent, storedRows, {
+  const draft = await buildSnapshotDraft(withLargestPrefixes(options, rows, analysis), parent, storedRows, {
     encoding: 'rows',
     revision: analysis.revision,
     compactRevision: analysis.compactRevision,
@@ -112,7 +112,7 @@ function withLargestPrefixes(options: MakeDraftOptions, rows: RowSequence, file:
  * Stores the buckets other than `key`. For incremental snapshots they are split into a reusable chunk and a
  * rebuilt one.
  */
-async function storeOtherBuckets(
+async function storeNonKeyBuckets(
   cluster: Cluster,
   others: readonly PlainBucket[],
   isBasis = false,
@@ -127,7 +127,7 @@ async function storeOtherBuckets(
  * Stores the database as raw blocks, so that a decoding problem never prevents a backup.
  * @param decoded the scan result, if the file was decoded but failed the verification
  */
-async function draftOpaque(
+async function storeAndDraftOpaqueSnapshot(
   options: MakeDraftOptions,
   reason: string,
   decoded?: DecodedFile,
@@ -151,7 +151,7 @@ async function draftOpaque(
       rows: blocks.rows,
       parent: parent.chunks,
       parentTables: parent.map?.tables ?? [],
-      young: findChunksInMinimumStorage(parent.listing),
+      young: findChunksUnderMinStorageDuration(parent.listing),
       jobOf: ({ rows, locations: _ }) => ({
         kind: 'blocks',
         spool: intake.spool,
@@ -162,7 +162,7 @@ async function draftOpaque(
         level: CHUNK_LEVEL,
       }),
     });
-    const draft = await draftRecord(options, parent, storedRows, {
+    const draft = await buildSnapshotDraft(options, parent, storedRows, {
       encoding: 'opaque',
       revision: decoded?.revision ?? facts.revisionAtLeast,
       compactRevision: decoded?.compactRevision ?? 0,
@@ -188,9 +188,9 @@ async function chooseParent(
   const { cluster, facts, isAlreadyCompared } = options;
   const warn = createWarnCallback(options);
   const latestParent = await (options.parent ?? readParent(cluster, warn));
-  const ownParent: OwnParent =
+  const sameClusterParent: OwnParent =
     isAlreadyCompared === true
       ? latestParent
       : await chooseParentFromSameCluster(cluster, latestParent, facts.etcd.clusterId, warn);
-  return { ...selectReusableParentChunks(ownParent, encoding, warn), read: ownParent };
+  return { ...selectReusableParentChunks(sameClusterParent, encoding, warn), read: sameClusterParent };
 }

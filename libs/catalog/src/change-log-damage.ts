@@ -1,17 +1,17 @@
 import {
   findHoles,
   formatRevisionSpan,
-  getIdHour,
-  isJoinedId,
-  isObservation,
+  getIdHourPrefix,
+  isMergedObjectId,
+  recordsEtcdHistory,
   getObservationTimeMs,
   type SkippedObject,
-  getSnapshotSpan,
+  getSnapshotRevisionSpan,
   type StoredHistory,
   type Timeline,
   parseIdTime,
 } from '@etcd-kloset/kloset';
-import { findNewestPiece, getHighestRevision } from './current-timeline.ts';
+import { findNewestSnapshotOrSegment, getHighestRevision } from './current-timeline.ts';
 import { listIntactRanges } from './restore-ranges.ts';
 
 /** Stored changes that cannot be restored any more. A range of restorable revisions ends where the damage begins. */
@@ -32,38 +32,42 @@ const VERDICTS = {
 /**
  * Lists the damage in the change log of a timeline, oldest first.
  *
- * @param damaged ids of the segments whose rows are known to be corrupt
+ * @param corruptSegmentIds ids of the segments whose rows are known to be corrupt
  */
 export function listChangeLogDamage(
   { skipped }: StoredHistory,
   timeline: Timeline,
-  isCurrent: boolean,
-  damaged: ReadonlySet<string>,
+  isCurrentTimeline: boolean,
+  corruptSegmentIds: ReadonlySet<string>,
 ): ChangeLogDamage[] {
   const { segments, snapshots } = timeline;
-  const holes = findHoles(segments, snapshots.map(getSnapshotSpan), isCurrent).map(({ after, to, next }) => {
-    const mayHoldPrevious = ({ id }: SkippedObject): boolean =>
-      id === next.previous ||
-      ((isJoinedId(id) || next.previous === undefined) &&
-        getIdHour(id) === getIdHour(next.previous ?? next.id));
-    return describeDamage(skipped.find(mayHoldPrevious)?.reason ?? 'missing', after, to);
-  });
-  const corruptSegments = segments.filter((each) => damaged.has(each.id) && isObservation(each));
+  const damagedRanges = findHoles(segments, snapshots.map(getSnapshotRevisionSpan), isCurrentTimeline).map(
+    ({ after, to, next }) => {
+      const mayContainPreviousSegment = ({ id }: SkippedObject): boolean =>
+        id === next.previous ||
+        ((isMergedObjectId(id) || next.previous === undefined) &&
+          getIdHourPrefix(id) === getIdHourPrefix(next.previous ?? next.id));
+      return describeDamage(skipped.find(mayContainPreviousSegment)?.reason ?? 'missing', after, to);
+    },
+  );
+  const corruptSegments = segments.filter(
+    (each) => corruptSegmentIds.has(each.id) && recordsEtcdHistory(each),
+  );
   const ranges =
     corruptSegments.length === 0
       ? []
       : listIntactRanges(timeline, new Set(corruptSegments.map(({ id }) => id)));
   for (const { to: rangeEnd } of ranges) {
     const nextSegment = corruptSegments.find((each) => each.after <= rangeEnd && rangeEnd < each.to);
-    if (nextSegment !== undefined) holes.push(describeDamage('corrupt', rangeEnd, nextSegment.to));
+    if (nextSegment !== undefined) damagedRanges.push(describeDamage('corrupt', rangeEnd, nextSegment.to));
   }
-  const newestMs = getObservationTimeMs(findNewestPiece(timeline));
+  const newestMs = getObservationTimeMs(findNewestSnapshotOrSegment(timeline));
   const lastSkippedObject = skipped.findLast(
     ({ id, modified }) => Math.min(+parseIdTime(id), +modified) > newestMs,
   );
-  if (isCurrent && lastSkippedObject !== undefined)
-    holes.push(describeDamage(lastSkippedObject.reason, getHighestRevision(timeline), undefined));
-  return holes.sort((a, b) => a.after - b.after);
+  if (isCurrentTimeline && lastSkippedObject !== undefined)
+    damagedRanges.push(describeDamage(lastSkippedObject.reason, getHighestRevision(timeline), undefined));
+  return damagedRanges.sort((a, b) => a.after - b.after);
 }
 
 function describeDamage(

@@ -1,22 +1,22 @@
 /* Finds the newest restore point of a cluster, the stored changes beyond it, and whether the follower is alive. It needs no owner key. */
-import { describeDisagreement } from '@etcd-kloset/change-log';
+import { describeMemberHashMismatch } from '@etcd-kloset/change-log';
 import {
   type Cluster,
   checkpointsMatch,
-  compareByObservation,
+  compareByObservationTime,
   findEndCheckpoint,
-  findLatestIntact,
-  isObservation,
+  findLatestEligibleSnapshot,
+  recordsEtcdHistory,
   KEEP_CHANGE_LOG_MS,
   getLastRevision,
   getLastWriteTime,
   listClusterObjects,
   getObservationTimeMs,
   planReplay,
-  readHistory,
+  readTimelinesAndAllSegments,
   readNewestSegments,
-  readRowsOfSegments,
-  readSegmentsAfter,
+  readChunksOfSegments,
+  readSegmentsAfterSnapshot,
   type SegmentOutline,
   type SnapshotSummary,
   type StoredHistory,
@@ -24,11 +24,11 @@ import {
 } from '@etcd-kloset/kloset';
 import { type ChangeLogDamage, listChangeLogDamage } from './change-log-damage.ts';
 import {
-  describeDoubtAboutOrder,
+  describeUncertainTimelineOrder,
   findCurrentTimeline,
   findNewerImport,
   findNewerSegmentsWithoutBase,
-  findNewestPiece,
+  findNewestSnapshotOrSegment,
   findSegmentsWithoutBase,
   isImport,
   readRecentHistory,
@@ -82,7 +82,7 @@ export async function readChangeLogState(
   latest: SnapshotSummary,
   signal?: AbortSignal,
 ): Promise<ChangeLogState> {
-  const history = await readHistorySinceLatest(cluster, latest, signal);
+  const history = await readHistorySinceLatestSnapshot(cluster, latest, signal);
   const timeline = findCurrentTimeline(history.timelines);
   if (timeline === undefined)
     return {
@@ -111,7 +111,7 @@ export async function readChangeLogState(
   return { revision, time, unusable, damage, disagreement, follower };
 }
 
-export function readHistorySinceLatest(
+export function readHistorySinceLatestSnapshot(
   cluster: Cluster,
   latest: SnapshotSummary,
   signal: AbortSignal | undefined,
@@ -144,30 +144,30 @@ function findTimelineEnd(
   const lastSegment =
     segments.at(-1) ??
     timelineSegments.find(
-      (each) => each.to === reachedRevision && each.after < reachedRevision && isObservation(each),
+      (each) => each.to === reachedRevision && each.after < reachedRevision && recordsEtcdHistory(each),
     );
   const damage = listChangeLogDamage(history, timeline, isCurrent, damaged).filter(
     ({ after }) => after >= reachedRevision,
   );
-  const findReason = (): string | undefined => {
+  const findUnusableReason = (): string | undefined => {
     if (retractedBy !== undefined)
       return `the change log after revision ${reachedRevision} differs from etcd's data`;
     if (damage.length > 0) return damage[0]!.message;
-    if (timelineSegments.some((each) => isObservation(each) && each.to > reachedRevision))
+    if (timelineSegments.some((each) => recordsEtcdHistory(each) && each.to > reachedRevision))
       return `the change log has a gap after revision ${reachedRevision}`;
     if (!isCurrent) return undefined;
     return findNewerSegmentsWithoutBase(history, timeline).length > 0
       ? 'the newest changes belong to a timeline that has no snapshot'
-      : describeDoubtAboutOrder(history, timeline);
+      : describeUncertainTimelineOrder(history, timeline);
   };
   return {
     base,
     segments,
     revision: reachedRevision,
     time: lastSegment === undefined ? new Date(base.time) : getLastWriteTime(lastSegment),
-    unusable: findReason(),
+    unusable: findUnusableReason(),
     damage,
-    disagreement: describeDisagreement(
+    disagreement: describeMemberHashMismatch(
       timelineSegments
         .flatMap(({ hashes = [] }) => hashes)
         .filter(({ revision }) => revision > base.revision),
@@ -190,7 +190,7 @@ export async function findIntactTimelineEnd(
       ({ id }) => !readIds.has(id),
     );
     if (unreadSegments.length === 0) return findTimelineEnd(history, timeline, base, damagedIds, isCurrent);
-    for await (const { head, chunk } of readRowsOfSegments(cluster, unreadSegments, signal)) {
+    for await (const { head, chunk } of readChunksOfSegments(cluster, unreadSegments, signal)) {
       readIds.add(head.id);
       if (chunk === undefined) damagedIds.add(head.id);
     }
@@ -198,7 +198,9 @@ export async function findIntactTimelineEnd(
 }
 
 export function findFollowerLiveness(segments: readonly SegmentOutline[]): FollowerLiveness | undefined {
-  const observedSegments = segments.filter(({ seenAt }) => seenAt !== undefined).sort(compareByObservation);
+  const observedSegments = segments
+    .filter(({ seenAt }) => seenAt !== undefined)
+    .sort(compareByObservationTime);
   const newestSegment = observedSegments.at(-1);
   if (newestSegment === undefined) return undefined;
   const findLatestTime = (times: readonly (number | undefined)[]): Date =>
@@ -226,31 +228,35 @@ export async function findNewestWriteAfterSnapshot(
   { cluster, summary }: { readonly cluster: Cluster; readonly summary: SnapshotSummary },
   signal?: AbortSignal,
 ): Promise<NewestWrite | undefined> {
-  const isLive = summary.etcd.clusterId !== undefined;
-  const recentHistory = isLive ? await readHistory(cluster, [summary], signal) : undefined;
+  const isFromRunningCluster = summary.etcd.clusterId !== undefined;
+  const recentHistory = isFromRunningCluster
+    ? await readTimelinesAndAllSegments(cluster, [summary], signal)
+    : undefined;
   const timelineEnd =
     recentHistory && findTimelineEnd(recentHistory, recentHistory.timelines[0]!, summary, new Set(), true);
   const toNewestWrite = ({ segments, reached }: ReturnType<typeof planReplay>): NewestWrite | undefined =>
     segments.length === 0 ? undefined : { revision: reached, time: getLastWriteTime(segments.at(-1)!) };
   if (timelineEnd !== undefined && timelineEnd.unusable === undefined)
     return toNewestWrite(planReplay(summary, Infinity, timelineEnd.segments));
-  const latestSnapshot = await findLatestIntact(cluster, await listClusterObjects(cluster, signal));
+  const latestSnapshot = await findLatestEligibleSnapshot(cluster, await listClusterObjects(cluster, signal));
   if (latestSnapshot?.id !== summary.id)
-    return toNewestWrite(planReplay(summary, Infinity, await readSegmentsAfter(cluster, summary, signal)));
+    return toNewestWrite(
+      planReplay(summary, Infinity, await readSegmentsAfterSnapshot(cluster, summary, signal)),
+    );
 
-  const history = await readHistorySinceLatest(cluster, summary, signal);
+  const history = await readHistorySinceLatestSnapshot(cluster, summary, signal);
   const currentTimeline = findCurrentTimeline(history.timelines);
   if (currentTimeline === undefined || findNewerImport(history.timelines, currentTimeline)?.id === summary.id)
     return undefined;
   const pieces = isImport(currentTimeline)
     ? findNewerSegmentsWithoutBase(history, currentTimeline)
-    : [findNewestPiece(currentTimeline), ...findSegmentsWithoutBase(history, 0)];
-  const newestPiece = pieces.toSorted(compareByObservation).at(-1);
+    : [findNewestSnapshotOrSegment(currentTimeline), ...findSegmentsWithoutBase(history, 0)];
+  const newestPiece = pieces.toSorted(compareByObservationTime).at(-1);
   if (newestPiece === undefined) return undefined;
   const revision = getLastRevision(newestPiece);
   // An imported file that ends with the same revision as the stored history has the same data, so no write is left out.
   if (
-    !isLive &&
+    !isFromRunningCluster &&
     (revision === 1 || checkpointsMatch(findEndCheckpoint(newestPiece), findEndCheckpoint(summary))) &&
     revision === getLastRevision(summary)
   )

@@ -6,7 +6,7 @@ import {
   listClusterObjects,
   type Marker,
   readTimelines,
-  resolveSnapshot,
+  readSnapshotWithRepairs,
 } from '@etcd-kloset/kloset';
 import { type Verification } from '@etcd-kloset/snapshot-io';
 import { type SnapshotCatalog } from './restore-point-catalog.ts';
@@ -33,7 +33,7 @@ export async function verifyAllChangeLogs(
     if (!segments.some(({ hashes }) => hashes !== undefined)) continue;
     for (const [index, { id }] of snapshots.entries()) {
       const runVerification = async (): Promise<Verification> =>
-        verifyChangeLog({ cluster, ...(await resolveSnapshot({ cluster, id, markers })) }, segments, {
+        verifyChangeLog({ cluster, ...(await readSnapshotWithRepairs({ cluster, id, markers })) }, segments, {
           upTo: snapshots[index + 1]?.revision,
           signal,
         });

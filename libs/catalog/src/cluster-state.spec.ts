@@ -19,7 +19,7 @@ import {
   putSegment,
   putReport,
   encryptRecord,
-  snapshotName,
+  snapshotRecordName,
   tableName,
   type Cluster,
   type MasterBundle,
@@ -94,7 +94,7 @@ async function put(
   };
   const map = { tables: [], rowChunks: [], bucketChunks: [] };
   await storage.put(
-    snapshotName(cluster.id, summary.id),
+    snapshotRecordName(cluster.id, summary.id),
     encryptRecord(cluster.ring, cluster.id, summary, map, needs),
   );
   return { id: summary.id, chunk: objectName(needs[0]!), table: objectName(needs[1]!) };
@@ -306,7 +306,7 @@ describe('the host files of a Kubernetes cluster', () => {
       'outdated',
       expect.stringContaining('encrypts data with a key'),
     ]);
-    await storage.delete(snapshotName(cluster.id, withFiles.id));
+    await storage.delete(snapshotRecordName(cluster.id, withFiles.id));
     expect(await backUp(1, 'key2')).toEqual(missing);
   });
 });

@@ -28,7 +28,7 @@ import {
   readStoredEvidence,
   type StoredEvidence,
   toDataLossEvidence,
-  toOptionalFollower,
+  toOptionalFollowerEvidence,
 } from './stored-evidence.ts';
 
 /** The evidence about a cluster, and what the list of problems says about it. */
@@ -184,7 +184,7 @@ function toFollowerEvidence(
     return maxLagMs === undefined ? undefined : { storedUntil: changeLog?.time.toISOString(), maxLagMs };
   const { upToDateAt, nextRecordBy, isIdle } = changeLog.follower;
   const storedUntil = upToDateAt.toISOString();
-  if (maxLagMs === undefined) return toOptionalFollower(changeLog.follower);
-  const isAlive = isIdle && nextRecordBy !== undefined && now <= nextRecordBy;
-  return isAlive ? undefined : { storedUntil, maxLagMs };
+  if (maxLagMs === undefined) return toOptionalFollowerEvidence(changeLog.follower);
+  const isIdleButAlive = isIdle && nextRecordBy !== undefined && now <= nextRecordBy;
+  return isIdleButAlive ? undefined : { storedUntil, maxLagMs };
 }

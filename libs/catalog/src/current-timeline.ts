@@ -2,17 +2,16 @@
  * Decides which timeline the cluster is on, and reads as little of the history as a question needs.
  *
  * Invariant: the current timeline is the one that a backup or a follower most recently observed in etcd. An imported
- * file never displaces it,
- * because nothing links a file to the cluster.
+ * file never displaces it, because nothing links a file to the cluster.
  */
 import {
   type Cluster,
-  compareByObservation,
+  compareByObservationTime,
   type HistoryPiece,
-  isObservation,
+  recordsEtcdHistory,
   getLastRevision,
   getObservationTimeMs,
-  readHistory,
+  readTimelinesAndAllSegments,
   type SnapshotSummary,
   type StoredHistory,
   type Timeline,
@@ -23,31 +22,34 @@ export function isImport({ snapshots }: Pick<Timeline, 'snapshots'>): boolean {
 }
 
 /** Returns the snapshots of a timeline, and its segments except retractions and records of losses. */
-export function listPieces({ snapshots, segments }: Timeline): HistoryPiece[] {
-  return [...snapshots, ...segments.filter(isObservation)];
+export function listSnapshotsAndSegments({ snapshots, segments }: Timeline): HistoryPiece[] {
+  return [...snapshots, ...segments.filter(recordsEtcdHistory)];
 }
 
-export function findNewestPiece(timeline: Timeline): HistoryPiece {
-  return listPieces(timeline).reduce((newest, each) =>
-    compareByObservation(each, newest) > 0 ? each : newest,
+export function findNewestSnapshotOrSegment(timeline: Timeline): HistoryPiece {
+  return listSnapshotsAndSegments(timeline).reduce((newest, each) =>
+    compareByObservationTime(each, newest) > 0 ? each : newest,
   );
 }
 
 export function getHighestRevision(timeline: Timeline): number {
-  return listPieces(timeline).reduce((highest, each) => Math.max(highest, getLastRevision(each)), 0);
+  return listSnapshotsAndSegments(timeline).reduce(
+    (highest, each) => Math.max(highest, getLastRevision(each)),
+    0,
+  );
 }
 
 /** @returns the last import if no snapshot was taken from a running cluster */
 export function findCurrentTimeline(timelines: readonly Timeline[]): Timeline | undefined {
   const liveTimelines = timelines
     .filter((each) => !isImport(each))
-    .map((timeline) => ({ timeline, newest: findNewestPiece(timeline) }));
+    .map((timeline) => ({ timeline, newest: findNewestSnapshotOrSegment(timeline) }));
   // Version 0.1 recorded nothing that could reveal a wrong clock, so its timelines keep the order of their snapshots
   // and are not sorted by time.
   const isOrderedByTime = liveTimelines.some(
     ({ timeline }) => timeline.snapshots.at(-1)!.etcd.timeline !== undefined,
   );
-  if (isOrderedByTime) liveTimelines.sort((a, b) => compareByObservation(a.newest, b.newest));
+  if (isOrderedByTime) liveTimelines.sort((a, b) => compareByObservationTime(a.newest, b.newest));
   return liveTimelines.at(-1)?.timeline ?? timelines.at(-1);
 }
 
@@ -56,11 +58,14 @@ export function findNewerImport(
   timelines: readonly Timeline[],
   current: Timeline,
 ): SnapshotSummary | undefined {
-  const file = timelines.findLast(isImport)?.snapshots[0];
-  if (file === undefined || isImport(current) || file.insteadOf !== undefined) return undefined;
-  const isLater = getObservationTimeMs(file) > getObservationTimeMs(findNewestPiece(current));
-  return isLater && timelines.every((each) => isImport(each) || getHighestRevision(each) < file.revision)
-    ? file
+  const importedSnapshot = timelines.findLast(isImport)?.snapshots[0];
+  if (importedSnapshot === undefined || isImport(current) || importedSnapshot.insteadOf !== undefined)
+    return undefined;
+  const isLater =
+    getObservationTimeMs(importedSnapshot) > getObservationTimeMs(findNewestSnapshotOrSegment(current));
+  return isLater &&
+    timelines.every((each) => isImport(each) || getHighestRevision(each) < importedSnapshot.revision)
+    ? importedSnapshot
     : undefined;
 }
 
@@ -71,7 +76,7 @@ export function findSegmentsWithoutBase(
 ): StoredHistory['segments'] {
   const assignedSegments = new Set(timelines.flatMap((timeline) => timeline.segments));
   return segments.filter(
-    (each) => !assignedSegments.has(each) && isObservation(each) && getObservationTimeMs(each) > afterMs,
+    (each) => !assignedSegments.has(each) && recordsEtcdHistory(each) && getObservationTimeMs(each) > afterMs,
   );
 }
 
@@ -83,7 +88,7 @@ export function findNewerSegmentsWithoutBase(
   history: StoredHistory,
   timeline: Timeline,
 ): StoredHistory['segments'] {
-  const newestPiece = findNewestPiece(timeline);
+  const newestPiece = findNewestSnapshotOrSegment(timeline);
   return findSegmentsWithoutBase(history, 0).filter(
     (each) =>
       getObservationTimeMs(each) > getObservationTimeMs(newestPiece) ||
@@ -95,12 +100,15 @@ export function findNewerSegmentsWithoutBase(
  * Explains why a timeline that seems current may not be. A follower whose machine was suspended or reverted knows only that it received
  * its changes between its last upload and its next connection.
  */
-export function describeDoubtAboutOrder({ segments }: StoredHistory, timeline: Timeline): string | undefined {
-  const newestMs = getObservationTimeMs(findNewestPiece(timeline));
-  const mayBeNewer = segments.filter(
+export function describeUncertainTimelineOrder(
+  { segments }: StoredHistory,
+  timeline: Timeline,
+): string | undefined {
+  const newestMs = getObservationTimeMs(findNewestSnapshotOrSegment(timeline));
+  const possiblyNewerSegments = segments.filter(
     (each) => getObservationTimeMs(each) <= newestMs && newestMs < (each.connectedAt ?? 0),
   );
-  return mayBeNewer.every((each) => timeline.segments.includes(each))
+  return possiblyNewerSegments.every((each) => timeline.segments.includes(each))
     ? undefined
     : 'a follower whose clock had stopped has stored changes of another history, so etcd may have been reverted to that history';
 }
@@ -120,10 +128,10 @@ export async function readRecentHistory(
 ): Promise<StoredHistory> {
   const [firstSnapshot] = recent;
   if (firstSnapshot?.etcd.clusterId !== undefined) {
-    const history = await readHistory(cluster, recent, signal);
+    const history = await readTimelinesAndAllSegments(cluster, recent, signal);
     const hasFork = history.timelines.some(({ undone }) => undone !== undefined);
     if (!hasFork && findSegmentsWithoutBase(history, getObservationTimeMs(firstSnapshot)).length === 0)
       return history;
   }
-  return readHistory(cluster, await readAllSnapshots(), signal);
+  return readTimelinesAndAllSegments(cluster, await readAllSnapshots(), signal);
 }

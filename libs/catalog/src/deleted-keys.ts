@@ -62,13 +62,13 @@ export async function listDeletedKeys(
   const { since, until, routine, recreated = false, matches, limit } = query;
   const findTime = createWriteTimeLookup(currentRange.timeline);
   const latestSnapshot = currentRange.snapshots.at(-1)!;
-  const sources = chooseViewsWithDeletions(currentRange.timeline, query).reverse();
+  const candidateViews = chooseViewsWithDeletions(currentRange.timeline, query).reverse();
   const deletedObjects = new Map<string, DeletedObject>();
   const deletedNamespaces = new Set<string | undefined>();
-  let searchedCount = 0;
-  for (const { snapshot, revision } of sources.slice(0, MAX_VIEWS)) {
+  let searchedViewCount = 0;
+  for (const { snapshot, revision } of candidateViews.slice(0, MAX_VIEWS)) {
     if (deletedObjects.size > limit) break;
-    searchedCount++;
+    searchedViewCount++;
     await withView(snapshot, revision, async (view) => {
       const classifyViewKey = (key: string) => classifyKey(key, view.kubernetes);
       const isCandidate = (key: string): boolean =>
@@ -117,7 +117,7 @@ export async function listDeletedKeys(
     .sort((a, b) => b.deletedRevision - a.deletedRevision);
   return {
     items: items.slice(0, limit),
-    truncated: items.length > limit || searchedCount < sources.length,
+    truncated: items.length > limit || searchedViewCount < candidateViews.length,
     recreatedCount: objects.filter(({ isRecreated }) => isRecreated).length,
     newestWriteAt: new Date(
       Math.max(Date.parse(latestSnapshot.time), currentRange.changeLogUntil?.getTime() ?? 0),

@@ -4,7 +4,7 @@ import {
   clusterConfigObjectName,
   type ClusterListing,
   ignoreObjectError,
-  readPlainRecord,
+  readRecordWithoutDecrypting,
   type Store,
   STORE_FILE,
   tableName,
@@ -31,10 +31,11 @@ export async function findExpiringLock(
 ): Promise<Pick<ExpiringLock, 'until'> | undefined> {
   const { storage, created } = cluster.store;
   const { lock } = storage;
-  if (lock === undefined || !(await usesLocks(cluster.store))) return undefined;
+  if (lock === undefined || !(await usesObjectLocks(cluster.store))) return undefined;
   const periodMs = lock.requestedTerms && lock.requestedTerms.days * DAY_MS;
   try {
-    const { needs: neededObjects = [] } = (await ignoreObjectError(readPlainRecord(cluster, snapshot))) ?? {};
+    const { needs: neededObjects = [] } =
+      (await ignoreObjectError(readRecordWithoutDecrypting(cluster, snapshot))) ?? {};
     const names = [
       STORE_FILE,
       ...configs.slice(-1).map((number) => clusterConfigObjectName(cluster.id, Number(number))),
@@ -46,11 +47,13 @@ export async function findExpiringLock(
     const earliestExpiry = Math.min(...locks.map((state) => state?.until?.getTime() ?? Infinity));
     // Writers cannot read a bucket's default lock period. That period is at most the time from the store's creation to
     // this expiry.
-    const warnMs =
+    const warnBeforeExpiryMs =
       periodMs === undefined
         ? Math.min(2 * DAY_MS, (earliestExpiry - Date.parse(created)) / 4)
         : Math.min(7 * DAY_MS, periodMs / 4);
-    return earliestExpiry - +now < warnMs ? { until: new Date(earliestExpiry).toISOString() } : undefined;
+    return earliestExpiry - +now < warnBeforeExpiryMs
+      ? { until: new Date(earliestExpiry).toISOString() }
+      : undefined;
   } catch (error) {
     if (!isStorageError(error) || error.retryable) throw error;
     const mayExpire = periodMs !== undefined && +now - Date.parse(created) > 0.75 * periodMs;
@@ -59,7 +62,7 @@ export async function findExpiringLock(
 }
 
 /** Whether new objects are locked, by the store's address or by the bucket's default. @throws StorageError */
-export async function usesLocks({ storage: { lock } }: Pick<Store, 'storage'>): Promise<boolean> {
+export async function usesObjectLocks({ storage: { lock } }: Pick<Store, 'storage'>): Promise<boolean> {
   try {
     return (
       lock !== undefined &&

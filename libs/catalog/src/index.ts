@@ -1,5 +1,5 @@
 export {
-  locateRevision,
+  findRevisionInTimelines,
   readRestorePoints,
   readSnapshotCatalog,
   type RestorePointCatalog,
@@ -16,8 +16,8 @@ export {
   type StatusOptions,
   type StoreStatus,
 } from './cluster-state.ts';
-export { type CatalogFindings, readCatalogFindings, searchDataLoss } from './stored-evidence.ts';
-export { usesLocks } from './expiring-locks.ts';
+export { type CatalogFindings, readCatalogFindings, findDataLossBySnapshotId } from './stored-evidence.ts';
+export { usesObjectLocks } from './expiring-locks.ts';
 export * from './problems/index.ts';
 export { findMissingObjectsWarning } from './missing-objects.ts';
 export { listPrefixChanges, type PrefixChanges } from './prefix-changes.ts';
@@ -31,5 +31,5 @@ export {
 export { chooseBaseSnapshot, listRestoreRanges, getRangeEndTime } from './restore-ranges.ts';
 export { findRevisionAtTime, type RevisionAtTime } from './revision-at-time.ts';
 export { listDeletedKeys } from './deleted-keys.ts';
-export { describeMassDeletion, summarizeTimeline } from './timeline-summary.ts';
+export { toMassDeletionReport, summarizeTimeline } from './timeline-summary.ts';
 export { createWriteTimeLookup } from './write-time.ts';

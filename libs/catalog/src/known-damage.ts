@@ -23,18 +23,18 @@ export async function findKnownDamage(
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
   const listing = await listClusterObjects(cluster, signal);
-  const notedDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
+  const damagedDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
   const snapshots = timelines.flatMap((timeline) => timeline.snapshots.map(({ id }) => id)).sort();
-  const isDamaged = (id: string): Promise<boolean> => isSnapshotDamaged(cluster, listing, notedDigests, id);
-  const isSuspect =
-    notedDigests.size > 0 ||
+  const isDamaged = (id: string): Promise<boolean> => isSnapshotDamaged(cluster, listing, damagedDigests, id);
+  const hasSignOfDamage =
+    damagedDigests.size > 0 ||
     (await readNewestReports(cluster, listing.markers.report, ['check'])).check?.['sound'] === false ||
     (snapshots.length > 0 && (await isDamaged(snapshots.at(-1)!)));
-  const verdicts = isSuspect ? await mapConcurrently(snapshots, READS_AT_ONCE, isDamaged) : [];
+  const isDamagedByIndex = hasSignOfDamage ? await mapConcurrently(snapshots, READS_AT_ONCE, isDamaged) : [];
   return new Set([
-    ...snapshots.filter((_, index) => verdicts[index]),
+    ...snapshots.filter((_, index) => isDamagedByIndex[index]),
     ...timelines.flatMap(({ segments }) =>
-      segments.filter(({ digest }) => notedDigests.has(digest)).map(({ id }) => id),
+      segments.filter(({ digest }) => damagedDigests.has(digest)).map(({ id }) => id),
     ),
   ]);
 }

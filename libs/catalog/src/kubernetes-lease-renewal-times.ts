@@ -26,10 +26,10 @@ export async function findRevisionByLeaseRenewals(
   signal: AbortSignal | undefined,
 ): Promise<RevisionAtTime | Date | undefined> {
   const renewals = await readLeaseRenewals(await openSnapshot(store, ring, id, cluster), signal);
-  const firstLater = renewals.findIndex(({ at }) => at > time);
-  if (renewals.length === 0 || firstLater === 0) return renewals[0]?.at;
-  const { revision, at: renewedAt } = renewals.at(firstLater === -1 ? -1 : firstLater - 1)!;
-  return { revision, written: renewedAt, next: renewals[firstLater]?.at };
+  const firstLaterIndex = renewals.findIndex(({ at }) => at > time);
+  if (renewals.length === 0 || firstLaterIndex === 0) return renewals[0]?.at;
+  const { revision, at: renewedAt } = renewals.at(firstLaterIndex === -1 ? -1 : firstLaterIndex - 1)!;
+  return { revision, written: renewedAt, next: renewals[firstLaterIndex]?.at };
 }
 
 /**

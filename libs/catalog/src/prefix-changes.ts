@@ -64,13 +64,21 @@ export async function* listPrefixChanges(
   let previousChunks = new Set<string>();
   for await (const { summary, map } of readSnapshotRecords({ cluster, summaries, signal })) {
     if (summary.encoding !== 'rows') continue;
-    const isContinued = previousSnapshot !== undefined && changeLog.isSameTimeline(previousSnapshot, summary);
-    const end =
+    const continuesPreviousTimeline =
+      previousSnapshot !== undefined && changeLog.isSameTimeline(previousSnapshot, summary);
+    const changeLogEnd =
       previousSnapshot &&
-      (yield* listChangeLogChanges(previousSnapshot, isContinued ? summary.revision : Infinity));
-    const [sinceRevision, afterTime] = isContinued ? end! : [summary.compactRevision, undefined];
+      (yield* listChangeLogChanges(
+        previousSnapshot,
+        continuesPreviousTimeline ? summary.revision : Infinity,
+      ));
+    const [sinceRevision, afterTime] = continuesPreviousTimeline
+      ? changeLogEnd!
+      : [summary.compactRevision, undefined];
     if (sinceRevision < summary.revision) {
-      const rowChunks = map.rowChunks.filter(({ digest }) => !isContinued || !previousChunks.has(digest));
+      const rowChunks = map.rowChunks.filter(
+        ({ digest }) => !continuesPreviousTimeline || !previousChunks.has(digest),
+      );
       const counter = new ChangeCounter(prefix, sinceRevision, summary.revision);
       await forEachKeyRow(
         { cluster: clusterWithSignal, map: { ...map, rowChunks } },

@@ -2,17 +2,21 @@
 import {
   getLastRevision,
   getObservationTimeMs,
-  readHistory,
+  readTimelinesAndAllSegments,
   type SnapshotSummary,
   type StoredHistory,
   type Timeline,
 } from '@etcd-kloset/kloset';
-import { requireUnambiguousName } from '@etcd-kloset/restore';
-import { findIntactTimelineEnd, readHistorySinceLatest, type TimelineEnd } from './change-log-state.ts';
+import { requireUnambiguousLatest } from '@etcd-kloset/restore';
+import {
+  findIntactTimelineEnd,
+  readHistorySinceLatestSnapshot,
+  type TimelineEnd,
+} from './change-log-state.ts';
 import {
   findCurrentTimeline,
   findNewerImport,
-  findNewestPiece,
+  findNewestSnapshotOrSegment,
   isImport,
   readRecentHistory,
 } from './current-timeline.ts';
@@ -29,7 +33,7 @@ export async function resolveNewestWrite(
     const history = await readRecentHistory(
       cluster,
       [summary],
-      () => listWithNamedSnapshot(namedSnapshot),
+      () => listIntactAndRequestedSnapshots(namedSnapshot),
       signal,
     );
     const timeline = history.timelines.find(({ snapshots }) =>
@@ -44,17 +48,21 @@ export async function resolveNewestWrite(
       [],
     );
   }
-  let history = await readHistorySinceLatest(cluster, summary, signal);
+  let history = await readHistorySinceLatestSnapshot(cluster, summary, signal);
   let timeline = findCurrentTimeline(history.timelines)!;
   const latestSnapshot = timeline.snapshots.at(-1)!;
-  if (summary.source === 'cluster') await requireUnambiguousName(namedSnapshot);
+  if (summary.source === 'cluster') await requireUnambiguousLatest(namedSnapshot);
   if (latestSnapshot.id !== summary.id || summary.source === 'file')
-    await requireUnambiguousName({ cluster, summary: latestSnapshot });
-  const file = findNewerImport(history.timelines, timeline);
-  if (file !== undefined) {
-    const restorePoint = { revision: file.revision, written: new Date(file.time), next: undefined };
-    const warning = `the newest stored write is in the imported file ${file.id}. The last backup of the running cluster is ${latestSnapshot.id}`;
-    return { snapshot: file.id, revision: undefined, at: restorePoint, warnings: [warning] };
+    await requireUnambiguousLatest({ cluster, summary: latestSnapshot });
+  const importedSnapshot = findNewerImport(history.timelines, timeline);
+  if (importedSnapshot !== undefined) {
+    const restorePoint = {
+      revision: importedSnapshot.revision,
+      written: new Date(importedSnapshot.time),
+      next: undefined,
+    };
+    const warning = `the newest stored write is in the imported file ${importedSnapshot.id}. The last backup of the running cluster is ${latestSnapshot.id}`;
+    return { snapshot: importedSnapshot.id, revision: undefined, at: restorePoint, warnings: [warning] };
   }
 
   let base = latestSnapshot;
@@ -63,17 +71,17 @@ export async function resolveNewestWrite(
       latestSnapshot.id,
     )
   ) {
-    history = await readHistory(cluster, (await readSnapshotCatalog(cluster)).intact, signal);
+    history = await readTimelinesAndAllSegments(cluster, (await readSnapshotCatalog(cluster)).intact, signal);
     timeline = findCurrentTimeline(history.timelines)!;
     const damagedIds = await findKnownDamage(cluster, [timeline], signal);
     base = timeline.snapshots.findLast(({ id }) => !damagedIds.has(id)) ?? latestSnapshot;
   }
   const end = await findIntactTimelineEnd(cluster, [history, timeline, base, true], signal);
-  return toRestorePoint(end, [...listDoubts(history, timeline, latestSnapshot, end)]);
+  return toRestorePoint(end, [...listNewestWriteWarnings(history, timeline, latestSnapshot, end)]);
 }
 
 /** Returns the intact snapshots together with the named one, which may be forgotten or incomplete. */
-export async function listWithNamedSnapshot({
+export async function listIntactAndRequestedSnapshots({
   cluster,
   summary,
 }: NamedSnapshot): Promise<readonly SnapshotSummary[]> {
@@ -83,30 +91,30 @@ export async function listWithNamedSnapshot({
     : [...intactSnapshots, summary].sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-function* listDoubts(
+function* listNewestWriteWarnings(
   { timelines }: StoredHistory,
   timeline: Timeline,
   latest: SnapshotSummary,
   end: TimelineEnd,
 ): Generator<string> {
-  const newestPiece = findNewestPiece(timeline);
+  const newestPiece = findNewestSnapshotOrSegment(timeline);
   if (end.revision < getLastRevision(latest))
     yield `snapshot ${latest.id} has newer writes, but an object that it needs is missing or corrupt`;
   else if (end.revision > getLastRevision(newestPiece))
     yield `etcd was last seen at revision ${getLastRevision(newestPiece)}. The later revisions up to ${end.revision} may have been undone since`;
-  const file = timelines.findLast(isImport)?.snapshots[0];
+  const importedSnapshot = timelines.findLast(isImport)?.snapshots[0];
   if (
-    file !== undefined &&
+    importedSnapshot !== undefined &&
     !isImport(timeline) &&
-    getObservationTimeMs(file) > getObservationTimeMs(newestPiece) &&
-    getLastRevision(file) !== end.revision
+    getObservationTimeMs(importedSnapshot) > getObservationTimeMs(newestPiece) &&
+    getLastRevision(importedSnapshot) !== end.revision
   )
-    yield `the imported file ${file.id} has a later time, but nothing shows that it has newer writes. Name it to restore it`;
+    yield `the imported file ${importedSnapshot.id} has a later time, but nothing shows that it has newer writes. Name it to restore it`;
 }
 
 function toRestorePoint(
   { base, revision, time, unusable }: TimelineEnd,
-  doubts: readonly string[],
+  otherWarnings: readonly string[],
 ): Resolved {
   const unusableChangeWarnings =
     unusable === undefined
@@ -116,6 +124,6 @@ function toRestorePoint(
     snapshot: base.id,
     revision: revision > getLastRevision(base) ? revision : undefined,
     at: { revision, written: time, next: undefined },
-    warnings: [...unusableChangeWarnings, ...doubts],
+    warnings: [...unusableChangeWarnings, ...otherWarnings],
   };
 }

@@ -10,7 +10,7 @@ import {
   newTimestampedId,
   putDamageNote,
   putSegment,
-  snapshotName,
+  snapshotRecordName,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { newStore, sampleSummary } from '@etcd-kloset/kloset/testing';
@@ -47,7 +47,7 @@ async function putSnapshot(
   await storage.put(chunkName(cluster.id, digest), Buffer.alloc(10));
   const map = { tables: [], rowChunks: [], bucketChunks: [] };
   const record = encryptRecord(cluster.ring, cluster.id, summary, map, [{ kind: 'chunk', digest, size: 10 }]);
-  await storage.put(snapshotName(cluster.id, summary.id), record);
+  await storage.put(snapshotRecordName(cluster.id, summary.id), record);
   return { id: summary.id, digest };
 }
 
@@ -115,7 +115,7 @@ describe('a snapshot with a corrupt record', () => {
   beforeEach(async () => {
     olderId = (await putSnapshot(2)).id;
     corruptId = newTimestampedId(new Date(Date.now() - 60_000));
-    await storage.put(snapshotName(cluster.id, corruptId), Buffer.from('corrupt'));
+    await storage.put(snapshotRecordName(cluster.id, corruptId), Buffer.from('corrupt'));
   });
 
   it('is refused if the user names it, although an older snapshot is intact', async () => {

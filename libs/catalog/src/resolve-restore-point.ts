@@ -10,18 +10,22 @@
 import { findDataLoss } from '@etcd-kloset/change-log';
 import {
   type Cluster,
-  chooseConfirmedPoint,
+  chooseAndConfirmRestorePoint,
   findSnapshot,
   ignoreObjectError,
   type KeyRing,
   KlosetStoreError,
   readSummary,
-  requireCluster,
+  requireKnownClusterName,
   type SnapshotSummary,
   type Store,
   withRestoreMemo,
 } from '@etcd-kloset/kloset';
-import { describeSnapshotOrigin, findNameAmbiguity, requireUnambiguousName } from '@etcd-kloset/restore';
+import {
+  describeSnapshotOrigin,
+  findAmbiguousLatestWarning,
+  requireUnambiguousLatest,
+} from '@etcd-kloset/restore';
 import { resolveNewestWrite } from './resolve-newest-write.ts';
 import { resolveRevision } from './resolve-revision.ts';
 import { resolveTime } from './resolve-time.ts';
@@ -69,7 +73,7 @@ export async function findNamedSnapshot(
     return await findSnapshot(store, ring, reference, cluster);
   } catch (error) {
     if (error instanceof KlosetStoreError && error.code === 'snapshot.none')
-      await requireCluster(store, ring, cluster);
+      await requireKnownClusterName(store, ring, cluster);
     throw error;
   }
 }
@@ -81,33 +85,33 @@ export async function resolveRestorePoint(
   signal?: AbortSignal,
 ): Promise<RestorePoint> {
   const store = withRestoreMemo(opened.store);
-  const resolvePoint = () => resolveOnce({ store, ring: opened.ring }, request, signal);
-  const point = await chooseConfirmedPoint(store, request.time, resolvePoint, signal);
+  const resolvePoint = () => resolveUnconfirmedRestorePoint({ store, ring: opened.ring }, request, signal);
+  const point = await chooseAndConfirmRestorePoint(store, request.time, resolvePoint, signal);
   // The caller may write through the cluster, or keep it for long, so the result has the caller's original store handle
   // instead of the caching one.
   return { ...point, cluster: { ...point.cluster, store: opened.store } };
 }
 
-async function resolveOnce(
+async function resolveUnconfirmedRestorePoint(
   opened: Opened,
   request: RestorePointRequest,
   signal: AbortSignal | undefined,
 ): Promise<RestorePoint> {
   const { reference, revision, time } = request;
-  const { cluster, id, doubt, content } = await findNamedSnapshot(
-    opened.store,
-    opened.ring,
-    reference,
-    request.cluster,
-  );
+  const {
+    cluster,
+    id,
+    doubt: lookupWarning,
+    content,
+  } = await findNamedSnapshot(opened.store, opened.ring, reference, request.cluster);
   const isLatest = reference === 'latest';
   const isPointInTime = (time ?? revision) !== undefined;
   const { summary, warnings } =
     content === undefined
-      ? await readNamedSummary(cluster, id, isLatest && isPointInTime)
+      ? await readSummaryOrFallBackToOlder(cluster, id, isLatest && isPointInTime)
       : { ...content, warnings: [] };
   const namedSnapshot = { cluster, summary, isLatest };
-  if (isLatest && !isPointInTime) await requireUnambiguousName(namedSnapshot);
+  if (isLatest && !isPointInTime) await requireUnambiguousLatest(namedSnapshot);
   const resolvedPoint: Resolved =
     time === 'now'
       ? await resolveNewestWrite(namedSnapshot, signal)
@@ -125,7 +129,7 @@ async function resolveOnce(
     cluster,
     warnings: [
       ...new Set([
-        ...(doubt === undefined ? [] : [doubt]),
+        ...(lookupWarning === undefined ? [] : [lookupWarning]),
         ...warnings,
         ...snapshotWarnings,
         ...resolvedPoint.warnings,
@@ -135,7 +139,7 @@ async function resolveOnce(
 }
 
 /** @param mayUseOlder whether an older snapshot may replace one whose record is corrupt */
-async function readNamedSummary(
+async function readSummaryOrFallBackToOlder(
   cluster: Cluster,
   id: string,
   mayUseOlder: boolean,
@@ -156,7 +160,8 @@ async function readNamedSummary(
  * were no newer imported file.
  */
 async function listHistoryWarnings({ cluster, summary }: NamedSnapshot): Promise<string[]> {
-  if (summary.source === 'cluster' && summary.insteadOf === undefined) return listContestWarnings(summary);
+  if (summary.source === 'cluster' && summary.insteadOf === undefined)
+    return listSharedClusterNameWarnings(summary);
   const { intact: intactSnapshots, unreadable: unreadableSnapshots } = await readSnapshotCatalog(cluster);
   const backups = intactSnapshots.filter(({ source }) => source === 'cluster');
   const unambiguousBackup = backups.findLast(({ insteadOf }) => insteadOf === undefined);
@@ -165,11 +170,14 @@ async function listHistoryWarnings({ cluster, summary }: NamedSnapshot): Promise
     .map(({ id }) => `the record of snapshot ${id} cannot be read, so newer writes may be left out`);
   const lastBackup = backups.at(-1);
   if (lastBackup === undefined || (await findDataLoss(cluster, lastBackup)) !== undefined) return warnings;
-  const ambiguity = await findNameAmbiguity({ cluster, summary: lastBackup });
-  return [...warnings, ...(ambiguity === undefined ? listContestWarnings(lastBackup) : [ambiguity])];
+  const ambiguity = await findAmbiguousLatestWarning({ cluster, summary: lastBackup });
+  return [
+    ...warnings,
+    ...(ambiguity === undefined ? listSharedClusterNameWarnings(lastBackup) : [ambiguity]),
+  ];
 }
 
-function listContestWarnings(summary: SnapshotSummary): string[] {
+function listSharedClusterNameWarnings(summary: SnapshotSummary): string[] {
   const { cluster: name, contestedBy } = summary;
   return contestedBy === undefined
     ? []
@@ -184,10 +192,10 @@ function listContestWarnings(summary: SnapshotSummary): string[] {
  * @throws StorageError
  */
 export async function listSnapshotWarnings({ cluster, summary, isLatest }: NamedSnapshot): Promise<string[]> {
-  const ambiguity = await findNameAmbiguity({ cluster, summary });
+  const ambiguity = await findAmbiguousLatestWarning({ cluster, summary });
   if (ambiguity !== undefined) return [ambiguity];
   if (!isLatest) return [];
-  if (summary.source !== 'file') return listContestWarnings(summary);
+  if (summary.source !== 'file') return listSharedClusterNameWarnings(summary);
   const liveBackup = (await readSnapshotCatalog(cluster)).intact.findLast(
     ({ source }) => source === 'cluster',
   );

@@ -10,17 +10,21 @@ import {
 } from '@etcd-kloset/kloset';
 import { isSameEtcd } from '@etcd-kloset/change-log';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
-import { findNameAmbiguity, requireUnambiguousName } from '@etcd-kloset/restore';
+import { findAmbiguousLatestWarning, requireUnambiguousLatest } from '@etcd-kloset/restore';
 import {
-  describeDoubtAboutOrder,
+  describeUncertainTimelineOrder,
   findCurrentTimeline,
   findNewerSegmentsWithoutBase,
-  findNewestPiece,
+  findNewestSnapshotOrSegment,
   getHighestRevision,
   isImport,
 } from './current-timeline.ts';
 import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
-import { locateRevision, readRestorePoints, type RevisionLocation } from './restore-point-catalog.ts';
+import {
+  findRevisionInTimelines,
+  readRestorePoints,
+  type RevisionLocation,
+} from './restore-point-catalog.ts';
 import { getRangeEndTime } from './restore-ranges.ts';
 
 export async function resolveRevision(
@@ -31,7 +35,7 @@ export async function resolveRevision(
   const { ranges, history } = await readRestorePoints(cluster, signal);
   const timeline = findCurrentTimeline(history.timelines)!;
   const latestSnapshot = timeline.snapshots.at(-1)!;
-  const matches = locateRevision(ranges, revision);
+  const matches = findRevisionInTimelines(ranges, revision);
   const currentMatch = matches.find(({ range }) => range.isCurrentTimeline);
   const earlierMatches = matches.filter((each) => each !== currentMatch && !isImport(each.range.timeline));
   const toResolvedPoint = (base: SnapshotSummary, warnings: readonly string[]): Resolved => ({
@@ -49,13 +53,16 @@ export async function resolveRevision(
     const unambiguousMatch = matches.find(({ range }) =>
       range.timeline.snapshots.some(({ id }) => id === ambiguousSnapshot.insteadOf),
     );
-    const rivals = history.timelines.filter(({ snapshots }) =>
+    const competingTimelines = history.timelines.filter(({ snapshots }) =>
       snapshots.some(({ insteadOf }) => insteadOf === ambiguousSnapshot.insteadOf),
     );
-    if (unambiguousMatch === undefined || rivals.some((each) => getHighestRevision(each) >= revision))
-      await requireUnambiguousName({ cluster, summary: ambiguousSnapshot });
+    if (
+      unambiguousMatch === undefined ||
+      competingTimelines.some((each) => getHighestRevision(each) >= revision)
+    )
+      await requireUnambiguousLatest({ cluster, summary: ambiguousSnapshot });
     return toResolvedPoint(unambiguousMatch!.base, [
-      (await findNameAmbiguity({ cluster, summary: ambiguousSnapshot }))!,
+      (await findAmbiguousLatestWarning({ cluster, summary: ambiguousSnapshot }))!,
     ]);
   }
 
@@ -77,20 +84,20 @@ export async function resolveRevision(
   const firstSnapshots = history.timelines
     .filter((each) => !isImport(each))
     .map(({ snapshots }) => snapshots[0]!);
-  const numbers = new Set(firstSnapshots.map(({ etcd }) => etcd.timeline ?? 1));
+  const timelineNumbers = new Set(firstSnapshots.map(({ etcd }) => etcd.timeline ?? 1));
   const isRolledBack =
-    numbers.size > Math.max(...numbers) - Math.min(...numbers) &&
+    timelineNumbers.size > Math.max(...timelineNumbers) - Math.min(...timelineNumbers) &&
     firstSnapshots.every((each) => isSameEtcd(each, latestSnapshot));
   // In version 0.2, a higher timeline number on an older snapshot means that the snapshot times contradict the order of
   // the rollbacks.
-  const isCertain =
+  const isCurrentTimelineCertain =
     latestSnapshot.etcd.linkedRevision !== undefined ||
     !earlierMatches.some(
       ({ base: { etcd } }) =>
         etcd.clusterId === latestSnapshot.etcd.clusterId &&
         (etcd.timeline ?? 0) > (latestSnapshot.etcd.timeline ?? Infinity),
     );
-  if (earlierMatches.length > 0 && (currentMatch === undefined || !isCertain)) {
+  if (earlierMatches.length > 0 && (currentMatch === undefined || !isCurrentTimelineCertain)) {
     throw new SnapshotOperationError(
       'moment.ambiguous',
       currentMatch === undefined
@@ -102,11 +109,11 @@ export async function resolveRevision(
       },
     );
   }
-  const file =
+  const importedFileMatch =
     currentMatch === undefined ? matches.findLast(({ base }) => base.insteadOf === undefined) : undefined;
-  if (file !== undefined)
-    return toResolvedPoint(file.base, [
-      `revision ${revision} is taken from the imported file ${file.base.id}. Nothing links that file to the latest snapshot`,
+  if (importedFileMatch !== undefined)
+    return toResolvedPoint(importedFileMatch.base, [
+      `revision ${revision} is taken from the imported file ${importedFileMatch.base.id}. Nothing links that file to the latest snapshot`,
     ]);
 
   const warnings: string[] = [];
@@ -114,14 +121,14 @@ export async function resolveRevision(
     warnings.push(
       `revision ${revision} is taken from the current timeline. For the data from ${isRolledBack ? 'before the rollback' : 'another timeline'}, name snapshot ${formatTimelineChoices(earlierMatches)}`,
     );
-  const unlinkedSnapshot = currentMatch && findUnlinkedSnapshot(timeline, revision);
+  const unlinkedSnapshot = currentMatch && findSnapshotAfterHistoryGap(timeline, revision);
   if (unlinkedSnapshot !== undefined)
     warnings.push(
       `the store has a gap between revision ${revision} and snapshot ${unlinkedSnapshot.id}, so it cannot show that no restore has undone that revision since`,
     );
-  const doubt = describeDoubtAboutOrder(history, timeline);
-  if (doubt !== undefined) warnings.push(doubt);
-  const newestPiece = findNewestPiece(timeline);
+  const timelineOrderWarning = describeUncertainTimelineOrder(history, timeline);
+  if (timelineOrderWarning !== undefined) warnings.push(timelineOrderWarning);
+  const newestPiece = findNewestSnapshotOrSegment(timeline);
   if (findNewerSegmentsWithoutBase(history, timeline).length > 0)
     warnings.push(
       'the newest changes belong to a timeline that has no snapshot, so this revision is taken from an earlier one',
@@ -147,7 +154,7 @@ function formatTimelineChoices(locations: readonly RevisionLocation[]): string {
 }
 
 /** Returns the first snapshot after a revision that no stored rows connect with that revision. */
-function findUnlinkedSnapshot(
+function findSnapshotAfterHistoryGap(
   { snapshots, segments }: Timeline,
   revision: number,
 ): SnapshotSummary | undefined {

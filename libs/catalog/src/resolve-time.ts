@@ -9,22 +9,27 @@ import {
   ignoreObjectError,
   getLastRevision,
   getObservationTimeMs,
-  readHistory,
+  readTimelinesAndAllSegments,
   type SnapshotSummary,
   type StoredHistory,
   type Timeline,
 } from '@etcd-kloset/kloset';
 import { isSameEtcd } from '@etcd-kloset/change-log';
-import { requireUnambiguousName } from '@etcd-kloset/restore';
+import { requireUnambiguousLatest } from '@etcd-kloset/restore';
 import { findFollowerLiveness } from './change-log-state.ts';
-import { findNewestPiece, isImport, listPieces, readRecentHistory } from './current-timeline.ts';
+import {
+  findNewestSnapshotOrSegment,
+  isImport,
+  listSnapshotsAndSegments,
+  readRecentHistory,
+} from './current-timeline.ts';
 import { findKnownDamage } from './known-damage.ts';
 import { findRevisionByLeaseRenewals } from './kubernetes-lease-renewal-times.ts';
-import { listWithNamedSnapshot } from './resolve-newest-write.ts';
+import { listIntactAndRequestedSnapshots } from './resolve-newest-write.ts';
 import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import { chooseBaseSnapshot, listIntactRanges, listRestoreRanges } from './restore-ranges.ts';
 import { findStateAtTime, type StateAtTime } from './revision-at-time.ts';
-import { refuseTime } from './time-refusals.ts';
+import { buildUnrestorableTimeError } from './time-refusals.ts';
 
 /** The last state that is known from before the requested time. */
 export interface LastKnownState {
@@ -40,83 +45,101 @@ export async function resolveTime(
   signal: AbortSignal | undefined,
 ): Promise<Resolved> {
   const { cluster, summary, isLatest } = namedSnapshot;
-  const allSnapshots = await listWithNamedSnapshot(namedSnapshot);
+  const allSnapshots = await listIntactAndRequestedSnapshots(namedSnapshot);
   // If the clocks of its host and the store disagreed, a snapshot certainly precedes the requested time only if both
   // clocks say so.
-  const isCertainBase = (each: SnapshotSummary): boolean =>
+  const isBackupCertainlyBeforeTime = (each: SnapshotSummary): boolean =>
     each.source === 'cluster' &&
     each.insteadOf === undefined &&
-    isTakenBy(each, time) &&
+    wasTakenAtOrBefore(each, time) &&
     Date.parse(each.time) <= +time;
   const firstIndex = Math.max(
     0,
     Math.min(
-      allSnapshots.findLastIndex(isCertainBase),
+      allSnapshots.findLastIndex(isBackupCertainlyBeforeTime),
       isLatest ? Infinity : allSnapshots.findIndex(({ id }) => id === summary.id),
     ),
   );
   // A later snapshot may still hold the revision, and only the older change log knows its time.
-  let history = allSnapshots.some(isCertainBase)
+  let history = allSnapshots.some(isBackupCertainlyBeforeTime)
     ? await readRecentHistory(
         cluster,
         allSnapshots.slice(firstIndex),
         () => Promise.resolve(allSnapshots),
         signal,
       )
-    : await readHistory(cluster, allSnapshots, signal, 0);
+    : await readTimelinesAndAllSegments(cluster, allSnapshots, signal, 0);
   let damagedIds = await findKnownDamage(cluster, history.timelines, signal);
   if (damagedIds.size > 0 && firstIndex > 0) {
-    history = await readHistory(cluster, allSnapshots, signal);
+    history = await readTimelinesAndAllSegments(cluster, allSnapshots, signal);
     damagedIds = await findKnownDamage(cluster, history.timelines, signal);
   }
   const lastState = findLastKnownState(namedSnapshot, history, time, damagedIds);
   if (isLatest && lastState !== undefined)
-    await requireUnambiguousName({ cluster, summary: lastState.timeline.snapshots.at(-1)! });
+    await requireUnambiguousLatest({ cluster, summary: lastState.timeline.snapshots.at(-1)! });
   if (lastState?.base !== undefined && lastState.state.isContinued)
-    return toRestorePoint(lastState.base, lastState.state, describeUncertainty(history, lastState, time));
+    return toRestorePoint(
+      lastState.base,
+      lastState.state,
+      findUncertainRevisionWarning(history, lastState, time),
+    );
 
-  const holders = isLatest
+  const snapshotsAfterTime = isLatest
     ? allSnapshots.filter(
-        (each) => !isTakenBy(each, time) && (each.source === 'cluster' || each.insteadOf === undefined),
+        (each) =>
+          !wasTakenAtOrBefore(each, time) && (each.source === 'cluster' || each.insteadOf === undefined),
       )
     : Date.parse(summary.time) >= +time
       ? [summary]
       : [];
-  const holder = holders.find(({ source }, index) => source === 'cluster' || index === 0);
-  if (isLatest && lastState === undefined && holder !== undefined)
-    await requireUnambiguousName({ cluster, summary: holder });
-  const isUsable = holder !== undefined && (holder.insteadOf === undefined || !isLatest);
-  const endingDescription = lastState?.base && describeEnding(history, lastState, time);
-  const renewalLookup = isUsable
-    ? findRevisionByLeaseRenewals(cluster, holder, time, signal)
+  const snapshotAfterTime = snapshotsAfterTime.find(
+    ({ source }, index) => source === 'cluster' || index === 0,
+  );
+  if (isLatest && lastState === undefined && snapshotAfterTime !== undefined)
+    await requireUnambiguousLatest({ cluster, summary: snapshotAfterTime });
+  const canUseLeaseRenewals =
+    snapshotAfterTime !== undefined && (snapshotAfterTime.insteadOf === undefined || !isLatest);
+  const timelineEndWarning = lastState?.base && findTimelineEndWarning(history, lastState, time);
+  const renewalLookup = canUseLeaseRenewals
+    ? findRevisionByLeaseRenewals(cluster, snapshotAfterTime, time, signal)
     : Promise.resolve(undefined);
-  const renewal = await (endingDescription === undefined
+  const renewal = await (timelineEndWarning === undefined
     ? renewalLookup
     : ignoreObjectError(renewalLookup, signal));
   const leaseEstimate = renewal instanceof Date ? undefined : renewal;
   if (leaseEstimate !== undefined && +time - +leaseEstimate.written <= CLOCK_MARGIN_MS)
-    return { snapshot: holder!.id, revision: leaseEstimate.revision, at: leaseEstimate, warnings: [] };
-  if (endingDescription !== undefined)
-    return toRestorePoint(lastState!.base!, lastState!.state, endingDescription);
+    return {
+      snapshot: snapshotAfterTime!.id,
+      revision: leaseEstimate.revision,
+      at: leaseEstimate,
+      warnings: [],
+    };
+  if (timelineEndWarning !== undefined)
+    return toRestorePoint(lastState!.base!, lastState!.state, timelineEndWarning);
   if (
     leaseEstimate !== undefined &&
     +leaseEstimate.written >= +(lastState?.base === undefined ? 0 : lastState.state.written)
   ) {
     const warning = `the last write with a known time before ${time.toISOString()} was at ${leaseEstimate.written.toISOString()}. Later writes up to the requested time are left out`;
-    return { snapshot: holder!.id, revision: leaseEstimate.revision, at: leaseEstimate, warnings: [warning] };
+    return {
+      snapshot: snapshotAfterTime!.id,
+      revision: leaseEstimate.revision,
+      at: leaseEstimate,
+      warnings: [warning],
+    };
   }
-  throw await refuseTime({
+  throw await buildUnrestorableTimeError({
     named: namedSnapshot,
     time,
     history,
     damaged: damagedIds,
     last: lastState,
-    holder,
+    holder: snapshotAfterTime,
     oldestRenewal: renewal instanceof Date ? renewal : undefined,
   });
 }
 
-function isTakenBy(snapshot: SnapshotSummary, time: Date): boolean {
+function wasTakenAtOrBefore(snapshot: SnapshotSummary, time: Date): boolean {
   return getObservationTimeMs(snapshot) <= time.getTime();
 }
 
@@ -147,7 +170,7 @@ function findLastKnownState(
   return { timeline, state, base: isLatest ? base : summary };
 }
 
-function describeUncertainty(
+function findUncertainRevisionWarning(
   { timelines }: StoredHistory,
   { timeline, state: { revision, uncertainUpTo, seenAtMs } }: LastKnownState,
   time: Date,
@@ -155,7 +178,8 @@ function describeUncertainty(
   if (uncertainUpTo !== undefined) {
     // A paused follower receives some of the last writes of a timeline long after its end, and misses the others.
     const nextTimeline = timelines.slice(timelines.indexOf(timeline) + 1).find((each) => !isImport(each));
-    const isAtEnd = nextTimeline !== undefined && getObservationTimeMs(findNewestPiece(timeline)) < +time;
+    const isAtEnd =
+      nextTimeline !== undefined && getObservationTimeMs(findNewestSnapshotOrSegment(timeline)) < +time;
     const possibleStates = isAtEnd
       ? `at revision ${revision} or a later one then, or already on timeline ${nextTimeline.number}`
       : `between revisions ${revision} and ${uncertainUpTo} then`;
@@ -169,25 +193,28 @@ function describeUncertainty(
 }
 
 /** Returns a warning if the last state of a timeline is the best answer for a time after it. */
-function describeEnding(
+function findTimelineEndWarning(
   { timelines }: StoredHistory,
   { timeline, state }: LastKnownState,
   time: Date,
 ): string | undefined {
-  const newestPiece = findNewestPiece(timeline);
+  const newestPiece = findNewestSnapshotOrSegment(timeline);
   if (isImport(timeline) || getLastRevision(newestPiece) > state.revision) return undefined;
-  const lastSeen = `the cluster was last seen at revision ${state.revision} at ${new Date(state.seenAtMs).toISOString()}`;
+  const lastSeenText = `the cluster was last seen at revision ${state.revision} at ${new Date(state.seenAtMs).toISOString()}`;
   const nextPiece = timelines
     .filter((each) => each !== timeline && !isImport(each))
     .flatMap((each) =>
-      listPieces(each).map((piece) => ({ atMs: getObservationTimeMs(piece), first: each.snapshots[0]! })),
+      listSnapshotsAndSegments(each).map((piece) => ({
+        atMs: getObservationTimeMs(piece),
+        first: each.snapshots[0]!,
+      })),
     )
     .filter(({ atMs }) => atMs > state.seenAtMs)
     .sort((a, b) => a.atMs - b.atMs)[0];
   if (nextPiece === undefined) {
-    const isFollowerDue = +time <= +(findFollowerLiveness(timeline.segments)?.nextRecordBy ?? 0);
-    return isFollowerDue
-      ? `${lastSeen}. If it was written to since, the follower has not stored that yet`
+    const isBeforeFollowerDeadline = +time <= +(findFollowerLiveness(timeline.segments)?.nextRecordBy ?? 0);
+    return isBeforeFollowerDeadline
+      ? `${lastSeenText}. If it was written to since, the follower has not stored that yet`
       : undefined;
   }
   const isEndingKnown = timeline.segments.length > 0 || nextPiece.first.insteadOf !== undefined;
@@ -195,7 +222,7 @@ function describeEnding(
   const isOtherCluster =
     nextPiece.first.insteadOf !== undefined && !isSameEtcd(timeline.snapshots.at(-1)!, nextPiece.first);
   const change = isOtherCluster ? 'another cluster had its name' : 'had another history';
-  return `${lastSeen}, and ${change} by ${new Date(nextPiece.atMs).toISOString()}. Writes in between are not stored`;
+  return `${lastSeenText}, and ${change} by ${new Date(nextPiece.atMs).toISOString()}. Writes in between are not stored`;
 }
 
 function toRestorePoint(

@@ -8,18 +8,18 @@
  */
 import {
   type Cluster,
-  findLatestIntact,
+  findLatestEligibleSnapshot,
   isBackdatedId,
   listClusterObjects,
   listSnapshots,
-  readHistory,
+  readTimelinesAndAllSegments,
   type SnapshotSummary,
   sortByCreation,
   type StoredHistory,
   type UnreadableSnapshot,
   withReadMemo,
 } from '@etcd-kloset/kloset';
-import { findNameAmbiguity } from '@etcd-kloset/restore';
+import { findAmbiguousLatestWarning } from '@etcd-kloset/restore';
 import { readChangeLogReports } from './change-log-verification-reports.ts';
 import { listChangeLogDamage } from './change-log-damage.ts';
 import { findCurrentTimeline } from './current-timeline.ts';
@@ -59,7 +59,7 @@ export async function readSnapshotCatalog(cluster: Cluster): Promise<SnapshotCat
   const eligibleSnapshots = snapshots.filter(
     ({ summary, late }) => late !== 'after' && !isBackdatedId(summary.id),
   );
-  const latestSnapshot = await findLatestIntact(cluster, listing);
+  const latestSnapshot = await findLatestEligibleSnapshot(cluster, listing);
   const intactSnapshots = sortByCreation(
     eligibleSnapshots.filter(({ isIncomplete }) => !isIncomplete).map(({ summary }) => summary),
     latestSnapshot?.id,
@@ -85,7 +85,7 @@ export async function readRestorePoints(opened: Cluster, signal?: AbortSignal): 
   const cluster = { ...opened, store: withReadMemo(opened.store) };
   const catalog = await readSnapshotCatalog(cluster);
   const latestSnapshot = catalog.intact.at(-1);
-  const history = await readHistory(cluster, catalog.intact, signal);
+  const history = await readTimelinesAndAllSegments(cluster, catalog.intact, signal);
   const { timelines } = history;
   const currentTimeline = findCurrentTimeline(timelines);
   const damagedIds = await findKnownDamage(cluster, timelines, signal);
@@ -121,7 +121,8 @@ export async function readRestorePoints(opened: Cluster, signal?: AbortSignal): 
               ),
       };
     });
-  const ambiguity = latestSnapshot && (await findNameAmbiguity({ cluster, summary: latestSnapshot }));
+  const ambiguity =
+    latestSnapshot && (await findAmbiguousLatestWarning({ cluster, summary: latestSnapshot }));
   const mismatches = reports.flatMap(({ status, reason }) => (status === 'mismatch' ? (reason ?? []) : []));
   return {
     ...catalog,
@@ -148,7 +149,7 @@ export interface RevisionLocation {
 }
 
 /** Finds a revision in every timeline. After a rollback, the same number stands for different data in each. */
-export function locateRevision(
+export function findRevisionInTimelines(
   ranges: readonly RestorePoints[],
   revision: number,
 ): readonly RevisionLocation[] {

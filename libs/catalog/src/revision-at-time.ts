@@ -6,7 +6,7 @@
  */
 import {
   decodeWriteTimes,
-  isObservation,
+  recordsEtcdHistory,
   getObservationTimeMs,
   type SegmentOutline,
   type Timeline,
@@ -45,15 +45,15 @@ export function findRevisionAtTime(timeline: Timeline, time: Date): RevisionAtTi
 /** @returns undefined if the timeline has no revision that was certainly written by that time */
 export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | undefined {
   const timeMs = time.getTime();
-  const segments = timeline.segments.filter(isObservation);
+  const segments = timeline.segments.filter(recordsEtcdHistory);
   const certainRevision = findLastCertainRevisionAt(timeline, segments, timeMs);
   if (certainRevision === undefined) return undefined;
   const [revision, writtenMs] = certainRevision;
-  const nextSegment = findSegment(segments, revision + 1);
+  const nextSegment = findSegmentWithRevision(segments, revision + 1);
   const laterSegments = segments.filter(({ after, to, upToDateAt = 0, clockError = 0 }) =>
     to === revision ? upToDateAt - clockError >= timeMs : after <= revision && revision < to,
   );
-  const isUnchanged = timeline.snapshots.some(
+  const hasLaterSnapshotAtRevision = timeline.snapshots.some(
     (each) =>
       Math.max(1, each.revision) === revision &&
       Date.parse(each.time) + Math.min(0, each.clockOffsetMs ?? 0) >= timeMs,
@@ -77,7 +77,7 @@ export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | u
     next: nextMs === undefined ? undefined : new Date(nextMs),
     uncertainUpTo: possibleRevision > revision ? possibleRevision : undefined,
     seenAtMs: wasWatched ? timeMs : seenAtMs,
-    isContinued: laterSegments.length > 0 || isUnchanged || writtenMs === timeMs,
+    isContinued: laterSegments.length > 0 || hasLaterSnapshotAtRevision || writtenMs === timeMs,
   };
 }
 
@@ -89,9 +89,9 @@ function findLastPossibleRevisionAt(
 ): number {
   let possibleRevision = certainRevision;
   for (
-    let segment = findSegment(segments, possibleRevision + 1);
+    let segment = findSegmentWithRevision(segments, possibleRevision + 1);
     segment !== undefined;
-    segment = findSegment(segments, possibleRevision + 1)
+    segment = findSegmentWithRevision(segments, possibleRevision + 1)
   ) {
     const { writeTimes, notBefore = -Infinity, clockError = 0, timeline } = segment;
     // For revisions that the follower received late, it knows at most when it lost contact.
@@ -129,20 +129,23 @@ function findLastCertainRevisionAt(
     const takenMs = Date.parse(time) + Math.max(0, clockOffsetMs);
     if (takenMs > timeMs) continue;
     // A snapshot can include writes that were made just after its time was read. The follower's time for them is more exact.
-    const recordedWrite = decodeWriteTimes(findSegment(segments, revision)?.writeTimes ?? '').find(
-      ([each]) => each === revision,
-    );
-    const isJustAfter =
+    const recordedWrite = decodeWriteTimes(
+      findSegmentWithRevision(segments, revision)?.writeTimes ?? '',
+    ).find(([each]) => each === revision);
+    const wasWrittenJustAfterSnapshot =
       recordedWrite !== undefined &&
       recordedWrite[1] > takenMs &&
       recordedWrite[1] - takenMs <= COARSEST_STEP_MS;
-    keepIfBetter([Math.max(1, revision), isJustAfter ? recordedWrite[1] : takenMs]);
+    keepIfBetter([Math.max(1, revision), wasWrittenJustAfterSnapshot ? recordedWrite[1] : takenMs]);
   }
   return bestMatch;
 }
 
 /** Finds a segment that contains the revision, preferring one that has write times. */
-function findSegment(segments: readonly SegmentOutline[], revision: number): SegmentOutline | undefined {
+function findSegmentWithRevision(
+  segments: readonly SegmentOutline[],
+  revision: number,
+): SegmentOutline | undefined {
   const containingSegments = segments.filter(({ after, to }) => after < revision && revision <= to);
   return containingSegments.find(({ writeTimes }) => writeTimes !== '') ?? containingSegments[0];
 }

@@ -5,9 +5,9 @@ import {
   type Cluster,
   type ClusterListing,
   DEFAULT_MASS_DELETION_THRESHOLDS,
-  findLatestIntact,
+  findLatestEligibleSnapshot,
   hasHostFiles,
-  isExtraBase,
+  isExtraBaseSnapshot,
   ignoreObjectError,
   listClusterObjects,
   type Marker,
@@ -99,11 +99,11 @@ export async function readStoredEvidence(
   const newestRestorable = await findNewestRestorable(cluster, listing, eligibleSnapshots);
   // The follower's snapshots must not hide that the scheduled backups have stopped.
   const newestScheduled =
-    newestRestorable.restorable && isExtraBase(newestRestorable.restorable)
+    newestRestorable.restorable && isExtraBaseSnapshot(newestRestorable.restorable)
       ? await findNewestRestorable(
           cluster,
           listing,
-          eligibleSnapshots.filter((each) => !isExtraBase(each)),
+          eligibleSnapshots.filter((each) => !isExtraBaseSnapshot(each)),
         )
       : newestRestorable;
   const { drill, check } = await readNewestReports(cluster, listing.markers.report, ['drill', 'check']);
@@ -126,7 +126,7 @@ export async function readStoredEvidence(
     dataLoss: newestSnapshot && (await findDataLoss(cluster, newestSnapshot)),
     expiringLock: newestSnapshot && (await findExpiringLock(cluster, listing, newestSnapshot.id, now)),
     operations: {
-      retentionStop: await findRetentionStop(cluster),
+      retentionStop: await findAnomalyBlockingRetention(cluster),
       hostFilesProblem: findHostFilesProblem(newestSnapshot, intactSnapshots.findLast(hasHostFiles)),
       ...(hasChangeLog && {
         massDeletions: (
@@ -146,7 +146,7 @@ export async function readStoredEvidence(
  * The anomaly that would stop `forget`. Until retention has run, frequent backups do not count as an anomaly, because
  * the usual backup interval is unknown.
  */
-async function findRetentionStop(cluster: Cluster): Promise<Failure | undefined> {
+async function findAnomalyBlockingRetention(cluster: Cluster): Promise<Failure | undefined> {
   const { stopped: anomaly, history } = await planForget(cluster, { rules: { last: -1 } });
   return history.accepted !== undefined || anomaly?.code === 'retention.collapse' ? anomaly : undefined;
 }
@@ -158,7 +158,7 @@ export interface CatalogFindings {
   readonly forgotten: readonly string[];
   readonly changeLog?: ClusterEvidence['changeLog'];
   /** Set if a follower had missed the time for its next segment. */
-  readonly silentFollower?: ReturnType<typeof toOptionalFollower>;
+  readonly silentFollower?: ReturnType<typeof toOptionalFollowerEvidence>;
   readonly verifiedUpTo?: number | undefined;
   readonly expiringLock?: Pick<ExpiringLock, 'until'> | undefined;
 }
@@ -167,7 +167,7 @@ export interface CatalogFindings {
 export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolean): Promise<CatalogFindings> {
   const now = new Date();
   const listing = await listClusterObjects(cluster);
-  const latestSnapshot = await findLatestIntact(cluster, listing);
+  const latestSnapshot = await findLatestEligibleSnapshot(cluster, listing);
   const commonFacts = {
     latest: latestSnapshot?.id,
     forgotten: [...(await readForgottenIds(cluster, listing))],
@@ -190,7 +190,7 @@ export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolea
     ...commonFacts,
     silentFollower:
       follower?.nextRecordBy !== undefined && follower.nextRecordBy < now
-        ? toOptionalFollower(follower)
+        ? toOptionalFollowerEvidence(follower)
         : undefined,
     changeLog: { unusable: changeLog?.unusable, mismatch: changeLog?.mismatch },
     verifiedUpTo,
@@ -198,7 +198,7 @@ export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolea
 }
 
 /** If no maximum lag is configured, a follower is late once it has missed the deadline that it recorded for its next segment. */
-export function toOptionalFollower({
+export function toOptionalFollowerEvidence({
   upToDateAt,
   nextRecordBy,
 }: FollowerLiveness): { storedUntil: string; maxLagMs: number; isOptional: boolean } | undefined {
@@ -216,7 +216,7 @@ export function toDataLossEvidence({ detectedAt, message, lastWrite }: DataLoss)
 }
 
 /** Whether etcd lost its data before a snapshot, for a caller that has only its id. @throws StorageError */
-export async function searchDataLoss(
+export async function findDataLossBySnapshotId(
   cluster: Cluster,
   latest: string,
 ): Promise<{ readonly latest: string; readonly dataLoss: DataLossEvidence | undefined }> {
@@ -234,9 +234,10 @@ async function readChangeLogEvidence(
   if (latest === undefined) return { changeLog: undefined, verifiedUpTo: verified?.revision };
   const state = await readChangeLogState(cluster, latest);
   const results = extractChangeLogReports(reports).filter(({ snapshot }) => snapshot === latest.id);
-  const isCurrent = verified !== undefined && verified.etcd.timeline === latest.etcd.timeline;
-  const revisions = [
-    ...(isCurrent ? [verified.revision] : []),
+  const isVerifiedOnLatestTimeline =
+    verified !== undefined && verified.etcd.timeline === latest.etcd.timeline;
+  const verifiedRevisions = [
+    ...(isVerifiedOnLatestTimeline ? [verified.revision] : []),
     ...results.flatMap(({ verifiedUpTo }) => verifiedUpTo ?? []),
   ];
   return {
@@ -244,7 +245,7 @@ async function readChangeLogEvidence(
       ...state,
       mismatch: state.disagreement ?? results.find(({ status }) => status === 'mismatch')?.reason,
     },
-    verifiedUpTo: revisions.length === 0 ? undefined : Math.max(...revisions),
+    verifiedUpTo: verifiedRevisions.length === 0 ? undefined : Math.max(...verifiedRevisions),
   };
 }
 

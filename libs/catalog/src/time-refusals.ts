@@ -1,6 +1,6 @@
 /* Explains why a time cannot be restored. Each refusal names the cause that the store shows, and the nearest restore point. */
 import {
-  isObservation,
+  recordsEtcdHistory,
   listSegmentObjects,
   ignoreObjectError,
   getObservationTimeMs,
@@ -26,11 +26,13 @@ interface UnresolvedTime {
   readonly oldestRenewal: Date | undefined;
 }
 
-export async function refuseTime(unresolved: UnresolvedTime): Promise<SnapshotOperationError> {
-  const { named: namedSnapshot, time, history, holder, oldestRenewal } = unresolved;
+export async function buildUnrestorableTimeError(
+  unresolved: UnresolvedTime,
+): Promise<SnapshotOperationError> {
+  const { named: namedSnapshot, time, history, holder: snapshotAfterTime, oldestRenewal } = unresolved;
   const { cluster, summary, isLatest } = namedSnapshot;
   const requestedTime = time.toISOString();
-  const context = { snapshot: (holder ?? summary).id, time: requestedTime };
+  const context = { snapshot: (snapshotAfterTime ?? summary).id, time: requestedTime };
   const nearestPoint = describeNearestRestorePoint(unresolved);
   const refusalError = (
     code: SnapshotOperationError['code'],
@@ -43,7 +45,7 @@ export async function refuseTime(unresolved: UnresolvedTime): Promise<SnapshotOp
       context: { ...context, ...more },
     });
 
-  const damage = findDamageAtTime(unresolved);
+  const damage = describeChangeLogDamageAtTime(unresolved);
   if (damage !== undefined)
     return refusalError(
       'moment.ahead',
@@ -67,19 +69,19 @@ export async function refuseTime(unresolved: UnresolvedTime): Promise<SnapshotOp
         : '';
     return refusalError(
       'moment.compacted',
-      `snapshot ${holder!.id} holds nothing that old: etcd had compacted everything before ${oldestRenewalTime}`,
+      `snapshot ${snapshotAfterTime!.id} holds nothing that old: etcd had compacted everything before ${oldestRenewalTime}`,
       advice,
       { from: oldestRenewalTime },
     );
   }
-  if (holder !== undefined) {
+  if (snapshotAfterTime !== undefined) {
     const hasChangeLog =
       history.segments.length > 0 ||
       ((await ignoreObjectError(listSegmentObjects(cluster))) ?? []).length > 0;
     const cause = hasChangeLog
       ? 'The follower was not running then, or that part of the change log has expired.'
       : 'The store has no change log: continuous backup was off, or its change log has expired. Other times come only from the Lease objects of Kubernetes.';
-    const message = `the change log does not cover that time, and snapshot ${holder.id} holds no write times`;
+    const message = `the change log does not cover that time, and snapshot ${snapshotAfterTime.id} holds no write times`;
     return refusalError(
       'moment.no-times',
       message,
@@ -94,7 +96,9 @@ export async function refuseTime(unresolved: UnresolvedTime): Promise<SnapshotOp
       `snapshot ${summary.id} was taken before that time, at ${summary.time}, and the change log does not cover the time`,
       advice,
     );
-  const hasLaterChanges = history.segments.some((each) => isObservation(each) && each.receivedMs > +time);
+  const hasLaterChanges = history.segments.some(
+    (each) => recordsEtcdHistory(each) && each.receivedMs > +time,
+  );
   return hasLaterChanges
     ? refusalError(
         'moment.ahead',
@@ -104,7 +108,7 @@ export async function refuseTime(unresolved: UnresolvedTime): Promise<SnapshotOp
     : refusalError('moment.none', `no snapshot or change was stored since ${requestedTime}`, advice);
 }
 
-function findDamageAtTime({ history, last, damaged }: UnresolvedTime): string | undefined {
+function describeChangeLogDamageAtTime({ history, last, damaged }: UnresolvedTime): string | undefined {
   if (last === undefined) return undefined;
   const { timeline, state } = last;
   const reachedRevision = findLastRestorableRevision(last, damaged)?.revision ?? 0;

@@ -1,5 +1,5 @@
 import {
-  collectActivity,
+  collectActivityCounts,
   findMassDeletions,
   isRoutinelyDeletedKind,
   type MassDeletion,
@@ -49,7 +49,9 @@ export function summarizeTimeline(
   const segments = timelines.flatMap((timeline) => timeline.segments);
   const bucketMinutes =
     BUCKET_MINUTES.find((minutes) => minutes * 60_000 * MAX_BUCKETS >= +now - +since) ?? 10_080;
-  const recentActivity = collectActivity(segments).filter(({ minute }) => (minute + 1) * 60_000 > +since);
+  const recentActivity = collectActivityCounts(segments).filter(
+    ({ minute }) => (minute + 1) * 60_000 > +since,
+  );
   const buckets = [...Map.groupBy(recentActivity, ({ minute }) => minute - (minute % bucketMinutes))].sort(
     ([a], [b]) => a - b,
   );
@@ -65,7 +67,7 @@ export function summarizeTimeline(
         0,
       ),
     })),
-    ranges: ranges.filter((range) => isInPeriod({ ends: getRangeEndTime(range) })).map(describeRange),
+    ranges: ranges.filter((range) => isInPeriod({ ends: getRangeEndTime(range) })).map(toRangeSummary),
     gaps: ranges.flatMap((range, index) => findGapBefore(range, ranges[index - 1])).filter(isInPeriod),
     rollbacks: timelines
       .filter((timeline) => !isImport(timeline))
@@ -76,7 +78,7 @@ export function summarizeTimeline(
   };
 }
 
-function describeRange(range: RestorePoints): TimelineSummary['ranges'][number] {
+function toRangeSummary(range: RestorePoints): TimelineSummary['ranges'][number] {
   const { timeline, from, to, verifiedUpTo, snapshots } = range;
   const verifiedSnapshot = snapshots.findLast(({ revision }) => Math.max(1, revision) === verifiedUpTo);
   const verifiedWrite =
@@ -101,7 +103,7 @@ function findGapBefore(range: RestorePoints, previous: RestorePoints | undefined
 }
 
 /** A mass deletion as events and the API report it. */
-export function describeMassDeletion(
+export function toMassDeletionReport(
   cluster: string,
   { since, until, ...deletion }: MassDeletion,
   { hold }: MassDeletionPolicy,

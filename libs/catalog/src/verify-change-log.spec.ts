@@ -3,7 +3,7 @@ import path from 'node:path';
 import { jest } from '@jest/globals';
 import { importFile } from '@etcd-kloset/backup';
 import { replayChangeLog, verifyChangeLog, verifyReplayAgainstRecordedHashes } from '@etcd-kloset/change-log';
-import { putSegment, readSegmentsAfter, type RecordedHash } from '@etcd-kloset/kloset';
+import { putSegment, readSegmentsAfterSnapshot, type RecordedHash } from '@etcd-kloset/kloset';
 import { crc32c } from '@etcd-kloset/mvcc';
 import { type OpenedSnapshot, type Verification } from '@etcd-kloset/snapshot-io';
 import {
@@ -76,7 +76,7 @@ describe("verifying the change log against etcd's hashes", () => {
     return putSegment(test.cluster, { etcdCluster: ETCD, after, to, times: [], hashes }, raw, new Date());
   }
 
-  const readSegments = () => readSegmentsAfter(test.cluster, snapshot.summary, undefined);
+  const readSegments = () => readSegmentsAfterSnapshot(test.cluster, snapshot.summary, undefined);
 
   async function verifyAt(revision: number): Promise<Verification> {
     const segments = await readSegments();

@@ -2,13 +2,13 @@
  * Decides, whenever the follower connects to etcd, whether it may continue its chain of segments.
  *
  * Invariant: a chain continues only after its last rows have been read from etcd again and found unchanged. The end of
- * the stored history is compared too,
- * because a backup or another follower may have seen writes that a rollback has since undone.
+ * the stored history is compared too, because a backup or another follower may have seen writes that a rollback has
+ * since undone.
  */
 import { isKlosetError } from '@etcd-kloset/errors';
 import { type EtcdClient } from '@etcd-kloset/etcd';
 import { type Cluster, compareCheckpoints } from '@etcd-kloset/kloset';
-import { SnapshotOperationError, requireSaneClock } from '@etcd-kloset/snapshot-io';
+import { SnapshotOperationError, requireClockInSyncWithStore } from '@etcd-kloset/snapshot-io';
 import { withTimeoutOr } from '@etcd-kloset/timing';
 import { type FollowOptions } from './follow-options.ts';
 import { type FollowerClock } from './follower-clock.ts';
@@ -16,7 +16,7 @@ import { type HistoryEnd } from './history-end.ts';
 import { type BaseTimeline, type Position } from './pending-segment.ts';
 import { type PendingSegments } from './pending-segments.ts';
 import {
-  compareWithCluster,
+  compareHistoryTailWithEtcd,
   type HistoryBreak,
   readRecentRevisions,
   RecentRevisions,
@@ -68,12 +68,18 @@ export class ChainManager {
     await this.#state.pending.flush(signal);
     const { clusterId: etcdCluster } = client;
     // If the watch has omitted changes, a resumed watch would omit them again.
-    const resume = this.break?.cause === 'omission' ? undefined : await this.#readResumePoint(etcdCluster);
-    const storeComparison = resume && (await this.#compareResumePoint(client, resume));
+    const resumePoint =
+      this.break?.cause === 'omission' ? undefined : await this.#readResumePoint(etcdCluster);
+    const storeComparison = resumePoint && (await this.#compareResumePointWithEtcd(client, resumePoint));
     if (storeComparison instanceof RecentRevisions) {
       if (this.break?.cause === 'rollback') onGap?.({ after: this.break.after, reason: this.break.reason });
       note?.(`resuming continuous backup after revision ${storeComparison.revision}`);
-      return this.#start(etcdCluster, storeComparison, Promise.resolve(resume!.timeline), resume!.previous);
+      return this.#startChain(
+        etcdCluster,
+        storeComparison,
+        Promise.resolve(resumePoint!.timeline),
+        resumePoint!.previous,
+      );
     }
     const revision = Number(await client.linearizableRevision());
     // The row of this revision links the first segment to the snapshot. An empty cluster has none, and a compaction may hide it.
@@ -86,7 +92,7 @@ export class ChainManager {
     if (cause === 'rollback' || cause === 'compaction' || cause === 'omission') onGap?.({ after, reason });
     note?.(`${reason} Taking a full snapshot, and storing all changes after revision ${revision}`);
     // The watch starts at once, because etcd may compact new writes before the backup is finished.
-    return this.#start(
+    return this.#startChain(
       etcdCluster,
       recentRevisions,
       this.#takeBaseSnapshot({ etcdCluster, revision }),
@@ -96,11 +102,11 @@ export class ChainManager {
 
   /** @returns whether the chain may continue. If not, `break` says why. */
   async confirm(client: EtcdClient): Promise<boolean> {
-    this.break = await this.#findBreak(client, this.chain!);
+    this.break = await this.#findHistoryBreak(client, this.chain!);
     return this.break === undefined;
   }
 
-  async #findBreak(
+  async #findHistoryBreak(
     client: EtcdClient,
     { etcdCluster, timelineNumber, received }: Chain,
   ): Promise<HistoryBreak | undefined> {
@@ -114,35 +120,38 @@ export class ChainManager {
           'The etcd cluster id has changed: the cluster has been restored or replaced, or has lost its data.',
       };
     // The backup of a base snapshot makes its own comparison with the store.
-    const end = timelineNumber === undefined ? undefined : await this.#readHistoryEnd(etcdCluster);
+    const storedHistoryEnd =
+      timelineNumber === undefined ? undefined : await this.#readHistoryEnd(etcdCluster);
     if (
-      end !== undefined &&
-      compareCheckpoints(end.checkpoints, received.checkpoints).sharedRevision < end.revision
+      storedHistoryEnd !== undefined &&
+      compareCheckpoints(storedHistoryEnd.checkpoints, received.checkpoints).sharedRevision <
+        storedHistoryEnd.revision
     ) {
-      const storeComparison = await compareWithCluster(client, end, signal);
+      const storeComparison = await compareHistoryTailWithEtcd(client, storedHistoryEnd, signal);
       if (!(storeComparison instanceof RecentRevisions) && storeComparison.cause === 'rollback')
         return { ...storeComparison, after: afterRevision };
     }
-    const chainComparison = await compareWithCluster(client, received, signal);
+    const chainComparison = await compareHistoryTailWithEtcd(client, received, signal);
     if (!(chainComparison instanceof RecentRevisions)) return chainComparison;
-    return end === undefined || end.timeline === timelineNumber
+    return storedHistoryEnd === undefined || storedHistoryEnd.timeline === timelineNumber
       ? undefined
       : {
           after: afterRevision,
           cause: 'new timeline',
-          reason: `The store has continued with timeline ${end.timeline}.`,
+          reason: `The store has continued with timeline ${storedHistoryEnd.timeline}.`,
         };
   }
 
-  async #compareResumePoint(
+  async #compareResumePointWithEtcd(
     client: EtcdClient,
     resume: ResumePoint,
   ): Promise<RecentRevisions | HistoryBreak> {
     const { signal } = this.#options;
-    const historyEndComparison = resume.beyond && (await compareWithCluster(client, resume.beyond, signal));
+    const historyEndComparison =
+      resume.beyond && (await compareHistoryTailWithEtcd(client, resume.beyond, signal));
     if (historyEndComparison !== undefined && !(historyEndComparison instanceof RecentRevisions))
       return historyEndComparison;
-    return compareWithCluster(client, resume, signal, resume.matchesHash);
+    return compareHistoryTailWithEtcd(client, resume, signal, resume.matchesHash);
   }
 
   /** @returns undefined if the store is unavailable */
@@ -159,7 +168,7 @@ export class ChainManager {
   #readResumePoint(etcdCluster: string): Promise<ResumePoint | undefined> {
     return this.#runInStore(async (cluster) => {
       await this.#state.clock.synchronize(cluster.store.storage);
-      await requireSaneClock(cluster.store.storage, () => new Date());
+      await requireClockInSyncWithStore(cluster.store.storage, () => new Date());
       return findResumePoint(cluster, etcdCluster, (sentence) => this.#options.warn?.(sentence));
     });
   }
@@ -174,7 +183,7 @@ export class ChainManager {
     );
   }
 
-  #start(
+  #startChain(
     etcdCluster: string,
     received: RecentRevisions,
     timeline: BaseTimeline,

@@ -87,12 +87,12 @@ export class ClusterWatcher {
     }
     const { recorder } = this.#hashes;
     // Revisions up to this one were written while the follower was not watching.
-    let backlogEnd = 0;
+    let lastBacklogRevision = 0;
     const beginStream = async (): Promise<void> => {
       contact.recordInterruption();
       const askedAt = clock.storeNow();
-      backlogEnd = Number(await client.linearizableRevision());
-      pending.recordConnection(clock.storeNow(), backlogEnd, askedAt);
+      lastBacklogRevision = Number(await client.linearizableRevision());
+      pending.recordConnection(clock.storeNow(), lastBacklogRevision, askedAt);
     };
     await beginStream();
     const startRevision = BigInt(received.revision + 1);
@@ -125,32 +125,38 @@ export class ClusterWatcher {
     const endedLeases = new EndedLeases(client);
     for await (const change of convertWatchEventsToRows(watchStream, startRevision)) {
       const { rows, gap } = change;
-      if (gap !== undefined) return this.#endAtGap(chain, Number(gap.after), Number(gap.before));
+      if (gap !== undefined) return this.#endChainAtGap(chain, Number(gap.after), Number(gap.before));
       if (rows.length === 0) continue;
       received.add(change);
-      const lostAt = contact.takeContactLossTime();
+      const contactLostAt = contact.takeContactLossTime();
       const atMs = clock.now();
-      const isBuffered = lostAt !== undefined || contact.isDraining;
-      const isLate = isBuffered || received.revision <= backlogEnd;
-      if (!isLate) this.#upToDateAt = atMs;
-      else if (lostAt !== undefined && received.revision > backlogEnd) this.#upToDateAt = lostAt;
+      const isBuffered = contactLostAt !== undefined || contact.isDraining;
+      const wasReceivedLate = isBuffered || received.revision <= lastBacklogRevision;
+      if (!wasReceivedLate) this.#upToDateAt = atMs;
+      else if (contactLostAt !== undefined && received.revision > lastBacklogRevision)
+        this.#upToDateAt = contactLostAt;
       pending.add(
         change,
-        { atMs, isLate, clockErrorMs: clock.errorMs(), notBeforeMs: isLate ? this.#upToDateAt : undefined },
+        {
+          atMs,
+          isLate: wasReceivedLate,
+          clockErrorMs: clock.errorMs(),
+          notBeforeMs: wasReceivedLate ? this.#upToDateAt : undefined,
+        },
         leases.requestNewLeases(rows),
         endedLeases.check(change),
       );
-      if (!isLate) pending.recordClusterRevision(received.revision, clock.storeNow());
+      if (!wasReceivedLate) pending.recordClusterRevision(received.revision, clock.storeNow());
       if (!isBuffered) recorder.collectIfDue(client, received.revision, contact.watchInterruptions());
-      if (lostAt === undefined && !pending.isFull) continue;
+      if (contactLostAt === undefined && !pending.isFull) continue;
       await pending.waitForSpace(signal);
-      backlogEnd = Number(await client.linearizableRevision());
+      lastBacklogRevision = Number(await client.linearizableRevision());
       contact.beginDraining();
     }
   }
 
   /** Segments that are already stored cannot be changed, so a retraction marks their revisions as unusable. */
-  async #endAtGap(chain: Chain, after: number, before: number): Promise<void> {
+  async #endChainAtGap(chain: Chain, after: number, before: number): Promise<void> {
     const { inStore, onPut, warn, signal } = this.#options;
     const reason = `etcd's watch omitted changes between revisions ${after} and ${before}.`;
     this.#state.pending.discardAfter(after);

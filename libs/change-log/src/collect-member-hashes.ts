@@ -39,7 +39,7 @@ export async function collectDistinctVoterHashes(
 }
 
 /** Describes the first revision for which members returned different hashes of the same rows. */
-export function describeDisagreement(hashes: readonly RecordedHash[]): string | undefined {
+export function describeMemberHashMismatch(hashes: readonly RecordedHash[]): string | undefined {
   for (const answers of Map.groupBy(hashes, (each) => `${each.revision} ${each.compactRevision}`).values()) {
     const distinctAnswers = [...new Map(answers.map((each) => [each.hash, each])).values()];
     if (distinctAnswers.length === 1) continue;

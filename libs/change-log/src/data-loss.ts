@@ -11,7 +11,7 @@ import {
   listClusterObjects,
   getObservationTimeMs,
   planReplay,
-  readSegmentsAfter,
+  readSegmentsAfterSnapshot,
   type SegmentOutline,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
@@ -69,7 +69,7 @@ export async function findDataLoss(
   const { segments, reached: revision } = planReplay(
     backupBeforeLoss,
     Infinity,
-    await readSegmentsAfter(cluster, backupBeforeLoss, signal),
+    await readSegmentsAfterSnapshot(cluster, backupBeforeLoss, signal),
   );
   const time =
     segments.length === 0 ? new Date(backupBeforeLoss.time) : estimateLastWriteTime(segments.at(-1)!);

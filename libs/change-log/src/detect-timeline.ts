@@ -14,7 +14,7 @@ import {
   createCheckpoint,
   getObservationTimeMs,
   type SnapshotSummary,
-  writtenByMs,
+  getWriteTimeUpperBoundMs,
 } from '@etcd-kloset/kloset';
 import {
   CRC,
@@ -73,14 +73,17 @@ export async function detectTimeline(
   end: HistoryEnd | undefined,
   observed: ObservedState,
 ): Promise<TimelineLink> {
-  const linkedRevision = end && (await findLinkedRevision(end, observed));
+  const linkedRevision = end && (await findLastRevisionMatchingStore(end, observed));
   return linkedRevision === undefined
     ? { timeline: (end?.highestTimeline ?? 0) + 1, linkedRevision: 0 }
     : { timeline: end!.timeline, linkedRevision };
 }
 
 /** @returns undefined after a rollback */
-async function findLinkedRevision(end: HistoryEnd, observed: ObservedState): Promise<number | undefined> {
+async function findLastRevisionMatchingStore(
+  end: HistoryEnd,
+  observed: ObservedState,
+): Promise<number | undefined> {
   if (end.etcdCluster !== observed.etcd.clusterId || (await hasRevisionFallen(end, observed)))
     return undefined;
   const observedCheckpoints = findCheckpoints(
@@ -88,13 +91,13 @@ async function findLinkedRevision(end: HistoryEnd, observed: ObservedState): Pro
     observed.compactRevision,
     new Set([...end.checkpoints.keys(), end.revision]),
   );
-  const tail = compareCheckpoints(end.checkpoints, observedCheckpoints);
+  const checkpointComparison = compareCheckpoints(end.checkpoints, observedCheckpoints);
   const lastHash =
     end.lastRow?.epoch === observed.epoch ? observedCheckpoints.get(end.revision)?.hash : undefined;
   const isSameTimeline = (end.snapshot.etcd.timeline ?? end.timeline) === end.timeline;
   const overlap = observed.rows && isSameTimeline ? await observed.compareRows(end.snapshot) : undefined;
   if (
-    tail.hasDiverged ||
+    checkpointComparison.hasDiverged ||
     overlap?.hasDiverged === true ||
     (lastHash !== undefined && lastHash !== end.lastRow?.hash)
   )
@@ -102,13 +105,15 @@ async function findLinkedRevision(end: HistoryEnd, observed: ObservedState): Pro
 
   const linkedRevision = Math.max(
     1,
-    lastHash === undefined ? tail.sharedRevision : end.revision,
+    lastHash === undefined ? checkpointComparison.sharedRevision : end.revision,
     overlap?.sharedRevision ?? 0,
   );
   if (linkedRevision >= end.revision) return linkedRevision;
   // etcd has compacted the end of the stored history, or has not reached it yet. Only the older rows can link the two.
-  const hasOnlyOtherRows = overlap !== undefined && overlap.olderRows > 0 && linkedRevision === 1;
-  return hasOnlyOtherRows || hasRaftIndexFallen(end, observed) || hasBumpAfter(observed.rows, end.revision)
+  const hasOnlyUnrelatedOldRows = overlap !== undefined && overlap.olderRows > 0 && linkedRevision === 1;
+  return hasOnlyUnrelatedOldRows ||
+    hasRaftIndexFallen(end, observed) ||
+    hasRevisionBumpAfter(observed.rows, end.revision)
     ? undefined
     : linkedRevision;
 }
@@ -116,7 +121,8 @@ async function findLinkedRevision(end: HistoryEnd, observed: ObservedState): Pro
 async function hasRevisionFallen(end: HistoryEnd, observed: ObservedState): Promise<boolean> {
   const revision = Math.max(1, observed.revision);
   if (end.revision <= revision) return false;
-  if (observed.isConfirmed && writtenByMs(end.newest) + CLOCK_MARGIN_MS < observed.startedAtMs) return true;
+  if (observed.isConfirmed && getWriteTimeUpperBoundMs(end.newest) + CLOCK_MARGIN_MS < observed.startedAtMs)
+    return true;
   // The store may be ahead because another process stored newer writes during this backup. Only the cluster can tell.
   const currentRevision = await observed.readClusterRevision();
   return currentRevision !== undefined && currentRevision < end.revision;
@@ -124,13 +130,18 @@ async function hasRevisionFallen(end: HistoryEnd, observed: ObservedState): Prom
 
 /** `etcdutl snapshot restore` resets the Raft index, which otherwise never decreases. */
 function hasRaftIndexFallen({ snapshot, revision }: HistoryEnd, observed: ObservedState): boolean {
-  const [earlierRaftIndex, now] = [snapshot.etcd.raftIndex, observed.etcd.raftIndex];
+  const [earlierRaftIndex, currentRaftIndex] = [snapshot.etcd.raftIndex, observed.etcd.raftIndex];
   const isComparable = observed.revision > revision && getObservationTimeMs(snapshot) < observed.startedAtMs;
-  return isComparable && earlierRaftIndex !== undefined && now !== undefined && now < earlierRaftIndex;
+  return (
+    isComparable &&
+    earlierRaftIndex !== undefined &&
+    currentRaftIndex !== undefined &&
+    currentRaftIndex < earlierRaftIndex
+  );
 }
 
 /** A restore with a revision bump leaves a row without a value. */
-function hasBumpAfter(rows: RowSequence | undefined, revision: number): boolean {
+function hasRevisionBumpAfter(rows: RowSequence | undefined, revision: number): boolean {
   for (const { f64, u32, count } of rows?.batches() ?? [])
     for (let row = 0; row < count; row++)
       if (u32[row * ROW_U32 + LENGTH] === REVISION_KEY_SIZE && f64[row * ROW_F64 + MAIN]! > revision)

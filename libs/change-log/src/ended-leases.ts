@@ -30,16 +30,17 @@ export class EndedLeases {
   check({ revision, rows }: WatchedRows): Promise<boolean> | undefined {
     if (this.#waiting >= MAX_WAITING || rows.some(({ key }) => key.length !== TOMBSTONE_KEY_SIZE))
       return undefined;
-    const keys = [...new Set([rows[0]!, rows.at(-1)!])].map(copyUserKey);
-    if (keys.some((key) => key.length === 0 || getResourceKind(key) !== '')) return undefined;
-    const failures = this.#failures;
+    const firstAndLastKeys = [...new Set([rows[0]!, rows.at(-1)!])].map(copyUserKey);
+    if (firstAndLastKeys.some((key) => key.length === 0 || getResourceKind(key) !== '')) return undefined;
+    const failureCountAtEnqueue = this.#failures;
     this.#waiting++;
     return this.#limit(
-      async () => failures === this.#failures && this.#shareLease(keys, revision - 1n),
+      async () =>
+        failureCountAtEnqueue === this.#failures && this.#keysHaveSameLease(firstAndLastKeys, revision - 1n),
     ).finally(() => this.#waiting--);
   }
 
-  async #shareLease(keys: readonly Uint8Array[], revision: bigint): Promise<boolean> {
+  async #keysHaveSameLease(keys: readonly Uint8Array[], revision: bigint): Promise<boolean> {
     const leases = new Set<bigint>();
     try {
       for (const key of keys)

@@ -8,11 +8,11 @@ import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import {
   type Cluster,
   findNewestSnapshot,
-  findReplayLimit,
-  measureReplay,
+  computeMaxReplayCost,
+  estimateReplayCost,
   MIN_REPLAY_LIMIT_BYTES,
   planReplay,
-  readSegmentsAfter,
+  readSegmentsAfterSnapshot,
   type SegmentDescription,
 } from '@etcd-kloset/kloset';
 import { unlessAborted } from '@etcd-kloset/timing';
@@ -35,7 +35,7 @@ interface ReplaySize {
 
 export class ExtraBaseSnapshots {
   readonly #options: FollowOptions;
-  /** All sizes are results of `measureReplay`. */
+  /** All sizes are results of `estimateReplayCost`. */
   readonly #minLimitBytes: number;
   #storedBytes = 0;
   #nextCheckAtBytes: number;
@@ -54,7 +54,7 @@ export class ExtraBaseSnapshots {
 
   /** Counts a stored segment. A snapshot runs in the background, so that it never delays the next segment. */
   recordSegment({ etcdCluster, timeline, after, to }: SegmentDescription, rowBytes: number): void {
-    this.#storedBytes += measureReplay([{ after, to, rowBytes }]);
+    this.#storedBytes += estimateReplayCost([{ after, to, rowBytes }]);
     if (this.#storedBytes < this.#nextCheckAtBytes || performance.now() < this.#notBefore) return;
     this.#running ??= this.#takeSnapshotIfNeeded({ etcdCluster, timeline })
       .catch(this.#fail)
@@ -72,8 +72,9 @@ export class ExtraBaseSnapshots {
     const { minIntervalMs = MIN_INTERVAL_MS, limitConcurrency: limitSnapshots } = extraBases;
     const storedBytes = this.#storedBytes;
     const measureNow = (): Promise<ReplaySize> =>
-      inStore((cluster) => this.#measureNewestReplay(cluster, origin));
-    const measureWithLimit = (): Promise<ReplaySize> => limitConcurrency?.(measureNow) ?? measureNow();
+      inStore((cluster) => this.#measureReplaySinceLastBase(cluster, origin));
+    const measureWithConcurrencyLimit = (): Promise<ReplaySize> =>
+      limitConcurrency?.(measureNow) ?? measureNow();
     const takeSnapshotIfReplayTooLong = async (size: ReplaySize): Promise<ReplaySize> => {
       if (size.bytes <= size.limit) return size;
       note?.('taking an extra base snapshot, so that restores replay less of the change log');
@@ -82,12 +83,12 @@ export class ExtraBaseSnapshots {
       return { ...size, bytes: 0 };
     };
     try {
-      const size = await measureWithLimit();
+      const size = await measureWithConcurrencyLimit();
       // Another snapshot may have been stored while this cluster waited for the concurrency limit, so the size is measured again.
       const { bytes, limit } = await (limitSnapshots === undefined || size.bytes <= size.limit
         ? takeSnapshotIfReplayTooLong(size)
         : unlessAborted(
-            limitSnapshots(() => measureWithLimit().then(takeSnapshotIfReplayTooLong)),
+            limitSnapshots(() => measureWithConcurrencyLimit().then(takeSnapshotIfReplayTooLong)),
             signal,
           ));
       const step = limit * STEP_SHARE;
@@ -102,7 +103,10 @@ export class ExtraBaseSnapshots {
     }
   }
 
-  async #measureNewestReplay(cluster: Cluster, { etcdCluster, timeline }: Origin): Promise<ReplaySize> {
+  async #measureReplaySinceLastBase(
+    cluster: Cluster,
+    { etcdCluster, timeline }: Origin,
+  ): Promise<ReplaySize> {
     const { signal } = this.#options;
     signal.throwIfAborted();
     // A backup that found no link to the change log has started another timeline, and is no base for these segments.
@@ -111,7 +115,7 @@ export class ExtraBaseSnapshots {
       ({ etcd }) => etcd.clusterId === etcdCluster && (etcd.timeline ?? timeline) === timeline,
     );
     if (base === undefined) return { bytes: 0, limit: this.#minLimitBytes };
-    const { segments } = planReplay(base, Infinity, await readSegmentsAfter(cluster, base, signal));
-    return { bytes: measureReplay(segments), limit: findReplayLimit(base, this.#minLimitBytes) };
+    const { segments } = planReplay(base, Infinity, await readSegmentsAfterSnapshot(cluster, base, signal));
+    return { bytes: estimateReplayCost(segments), limit: computeMaxReplayCost(base, this.#minLimitBytes) };
   }
 }

@@ -39,7 +39,7 @@ export async function followCluster(options: FollowOptions): Promise<void> {
   const { signal } = options;
   const clock = new FollowerClock();
   const pendingSegments = new PendingSegments(options.memoryBudget, clock, options.everyMs);
-  const times = new StoredTimes(options.onStored);
+  const storedUntilTracker = new StoredTimes(options.onStored);
   const [failureController, endController] = [new AbortController(), new AbortController()];
   const abortWithError = (error: unknown): void => {
     if (!signal.aborted) failureController.abort(error);
@@ -47,14 +47,14 @@ export async function followCluster(options: FollowOptions): Promise<void> {
   const watchOptions = { ...options, signal: AbortSignal.any([signal, failureController.signal]) };
   const extraBases = new ExtraBaseSnapshots(watchOptions, abortWithError);
   const storePromise = storeSegments(
-    { pending: pendingSegments, times, clock },
+    { pending: pendingSegments, times: storedUntilTracker, clock },
     extraBases,
     endController.signal,
     options,
   ).catch((error: unknown) => failureController.abort(error));
   const watcher = new ClusterWatcher(
     watchOptions,
-    { pending: pendingSegments, times, clock },
+    { pending: pendingSegments, times: storedUntilTracker, clock },
     abortWithError,
   );
   // If the machine was reverted together with etcd, the watch is still open, but the store holds later revisions that
@@ -74,7 +74,7 @@ export async function followCluster(options: FollowOptions): Promise<void> {
 
 /** Stores queued segments until the watcher has ended. While the store is unavailable, they stay in the queue. */
 async function storeSegments(
-  { pending, times, clock }: FollowerState,
+  { pending, times: storedUntilTracker, clock }: FollowerState,
   extraBases: ExtraBaseSnapshots,
   ended: AbortSignal,
   {
@@ -89,15 +89,15 @@ async function storeSegments(
   }: FollowOptions,
 ): Promise<void> {
   const startTime = new Date();
-  let [checkedAt, notedAt] = [Date.now(), Date.now()];
-  let isUnavailable = false;
+  let [keyCheckedAt, progressLoggedAt] = [Date.now(), Date.now()];
+  let isStoreUnavailable = false;
   let storedRevision: number | undefined;
   let prefixes: string[] | undefined;
-  const batch = { wake: () => undefined };
+  const budgetParticipant = { wake: () => undefined };
   const writer = new SegmentWriter({
     rollsUp: everyMs >= ROLLED_UP_INTERVALS_MS.from && everyMs < ROLLED_UP_INTERVALS_MS.below,
     holdMemory: (bytes) => {
-      if (!ended.aborted) memoryBudget?.setUsage(batch, bytes);
+      if (!ended.aborted) memoryBudget?.setUsage(budgetParticipant, bytes);
       return memoryBudget?.isFull(bytes) === true;
     },
     onPut: (cluster, id, description) => onPut?.(cluster, id, description?.activity),
@@ -105,7 +105,7 @@ async function storeSegments(
     signal: ended,
     warn,
   });
-  ended.addEventListener('abort', () => memoryBudget?.leave(batch));
+  ended.addEventListener('abort', () => memoryBudget?.leave(budgetParticipant));
   const storeReadySegments = async (cluster: Cluster): Promise<void> => {
     for (
       let nextSegment = pending.oldestReadySegment();
@@ -121,25 +121,25 @@ async function storeSegments(
         continue;
       if (description.timeline !== undefined) {
         const { rows, receivedAt } = nextSegment;
-        if (Date.now() - checkedAt > STORE_CHECK_MS) {
+        if (Date.now() - keyCheckedAt > STORE_CHECK_MS) {
           await recheckEpochBeforeCommit(cluster, {
             begun: startTime,
             now: new Date(),
             warn: (each) => warn?.(each),
           });
-          checkedAt = Date.now();
+          keyCheckedAt = Date.now();
         }
         nextSegment.chain.previous = await writer.put(cluster, { description, rows }, receivedAt);
         extraBases.recordSegment(description, rows.bytes.length);
         storedRevision = description.to;
-        times.recordStoredRevision(storedRevision);
-        if (isUnavailable || Date.now() - notedAt > PROGRESS_NOTE_MS) {
+        storedUntilTracker.recordStoredRevision(storedRevision);
+        if (isStoreUnavailable || Date.now() - progressLoggedAt > PROGRESS_NOTE_MS) {
           note?.(
-            `${isUnavailable ? 'the store is available again; ' : ''}all changes up to revision ${storedRevision} are stored`,
+            `${isStoreUnavailable ? 'the store is available again; ' : ''}all changes up to revision ${storedRevision} are stored`,
           );
-          notedAt = Date.now();
+          progressLoggedAt = Date.now();
         }
-        isUnavailable = false;
+        isStoreUnavailable = false;
       }
       pending.remove(nextSegment);
     }
@@ -159,7 +159,7 @@ async function storeSegments(
       if (!isKlosetError(error) || error.code === 'key.ended') throw error;
       // The follower does not fail at shutdown if only its last heartbeat cannot be stored.
       if (ended.aborted && pending.isEmpty) break;
-      if (!isUnavailable)
+      if (!isStoreUnavailable)
         warn?.(`the store is unavailable, so changes are buffered in memory: ${error.message}`);
       if (ended.aborted) {
         warn?.(
@@ -167,7 +167,7 @@ async function storeSegments(
         );
         throw error;
       }
-      isUnavailable = true;
+      isStoreUnavailable = true;
       await sleep(Math.min(everyMs, RETRY_MS), undefined, { signal: ended }).catch(() => undefined);
     }
   }

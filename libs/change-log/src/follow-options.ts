@@ -15,7 +15,7 @@ interface ExtraBaseOptions {
   readonly limitConcurrency?: FollowOptions['limitConcurrency'];
   /** The shortest time between two attempts. Default: ten minutes. */
   readonly minIntervalMs?: number | undefined;
-  /** See `findReplayLimit`. */
+  /** See `computeMaxReplayCost`. */
   readonly minReplayLimitBytes?: number | undefined;
 }
 

@@ -24,21 +24,23 @@ export class FollowerClock {
 
   /** The store's time, which all writers share. It orders their observations. */
   storeNow(): number {
-    return Math.floor(this.#getOffsetMs() === 0 ? Date.now() : this.#storeOffsetMs! + performance.now());
+    return Math.floor(
+      this.#getStoreMinusHostTimeMs() === 0 ? Date.now() : this.#storeOffsetMs! + performance.now(),
+    );
   }
 
   /** Milliseconds since 1970. */
   now(): number {
-    return Date.now() + Math.max(0, this.#getOffsetMs());
+    return Date.now() + Math.max(0, this.#getStoreMinusHostTimeMs());
   }
 
   /** How far the two clocks disagree, or 0 if they agree. Either of them may be the wrong one. */
   errorMs(): number {
-    return Math.abs(this.#getOffsetMs());
+    return Math.abs(this.#getStoreMinusHostTimeMs());
   }
 
   /** The store's clock is extrapolated with the monotonic clock, so a jump of the host's clock shows at once. */
-  #getOffsetMs(): number {
+  #getStoreMinusHostTimeMs(): number {
     if (this.#storeOffsetMs === undefined) return 0;
     const hostTime = Date.now();
     return clockOffset(

@@ -2,7 +2,7 @@ import { type EtcdClient } from '@etcd-kloset/etcd';
 import {
   collectDistinctVoterHashes,
   DEFAULT_HASH_INTERVAL_MS,
-  describeDisagreement,
+  describeMemberHashMismatch,
 } from './collect-member-hashes.ts';
 import { type FollowOptions } from './follow-options.ts';
 import { type PendingSegments } from './pending-segments.ts';
@@ -35,30 +35,34 @@ export class HashRecorder {
   collectIfDue(client: EtcdClient, revision: number, isUninterrupted: () => boolean): void {
     const { everyMs } = this.#options;
     // Only programs that compress time, such as benchmarks, can set an interval under a second.
-    const checkMs = everyMs < 1000 ? everyMs : Math.max(everyMs, MIN_CHECK_MS);
-    if (this.#isCollecting || performance.now() - this.#checkedAt < checkMs) return;
+    const checkIntervalMs = everyMs < 1000 ? everyMs : Math.max(everyMs, MIN_CHECK_MS);
+    if (this.#isCollecting || performance.now() - this.#checkedAt < checkIntervalMs) return;
     this.#checkedAt = performance.now();
     this.#isCollecting = true;
     this.#pending.expectHashes(
-      this.#collect(client, revision, isUninterrupted)
+      this.#recordCompactionAndHashes(client, revision, isUninterrupted)
         // A failure here needs no report, because the watch fails for the same reason.
         .catch(() => undefined)
         .finally(() => (this.#isCollecting = false)),
     );
   }
 
-  async #collect(client: EtcdClient, received: number, isUninterrupted: () => boolean): Promise<void> {
+  async #recordCompactionAndHashes(
+    client: EtcdClient,
+    lastReceivedRevision: number,
+    isUninterrupted: () => boolean,
+  ): Promise<void> {
     const { hashIntervalMs = DEFAULT_HASH_INTERVAL_MS, warn } = this.#options;
     const recordHashes = async (revision: number, onlyFromMemory: boolean): Promise<boolean> => {
       const hashes = await collectDistinctVoterHashes(client, revision, onlyFromMemory);
       if (!isUninterrupted() || hashes.length === 0) return false;
       this.#hashedAt = performance.now();
       this.#pending.recordHashes(hashes);
-      const disagreement = describeDisagreement(hashes);
+      const disagreement = describeMemberHashMismatch(hashes);
       if (disagreement !== undefined) warn?.(`${disagreement}: one of them is corrupt`);
       return true;
     };
-    const oldestRevision = await client.oldestRevision(this.#compactRevision, received);
+    const oldestRevision = await client.oldestRevision(this.#compactRevision, lastReceivedRevision);
     if (oldestRevision > this.#compactRevision) {
       const currentRevision = Number(await client.linearizableRevision());
       if (!isUninterrupted()) return;
@@ -68,6 +72,6 @@ export class HashRecorder {
     // etcd has the hash only once the compaction has finished, so the next check asks again.
     if (this.#unhashedCompaction !== undefined && (await recordHashes(this.#unhashedCompaction, true)))
       this.#unhashedCompaction = undefined;
-    if (performance.now() - this.#hashedAt >= hashIntervalMs) await recordHashes(received, false);
+    if (performance.now() - this.#hashedAt >= hashIntervalMs) await recordHashes(lastReceivedRevision, false);
   }
 }

@@ -2,7 +2,7 @@
 import {
   type Checkpoints,
   type Cluster,
-  compareByObservation,
+  compareByObservationTime,
   type HistoryPiece,
   ignoreObjectError,
   isBackdatedId,
@@ -12,7 +12,7 @@ import {
   mergeCheckpoints,
   planReplay,
   readNewestSegments,
-  readSegmentsAfter,
+  readSegmentsAfterSnapshot,
   readSummary,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
@@ -66,17 +66,21 @@ export async function readHistoryEnd(
   const etcdCluster = snapshot.etcd.clusterId!;
   const segments =
     snapshot.etcd.timeline === undefined
-      ? planReplay(snapshot, Infinity, await readSegmentsAfter(cluster, snapshot, signal)).segments.slice(-1)
+      ? planReplay(
+          snapshot,
+          Infinity,
+          await readSegmentsAfterSnapshot(cluster, snapshot, signal),
+        ).segments.slice(-1)
       : (await readNewestSegments(cluster, new Date(snapshot.time), signal)).filter(
           (each) => each.etcdCluster === etcdCluster && each.timeline !== undefined,
         );
   const getPieceTimeline = (piece: HistoryPiece): number =>
     (isSegment(piece) ? piece.timeline : undefined) ?? recordedTimeline ?? 1;
-  const pieces = [snapshot, ...segments].sort(compareByObservation);
+  const pieces = [snapshot, ...segments].sort(compareByObservationTime);
   const newestPiece = pieces.at(-1)!;
   const timeline = getPieceTimeline(newestPiece);
   return {
-    ...describeTail(
+    ...buildHistoryTail(
       newestPiece,
       pieces.filter((each) => getPieceTimeline(each) === timeline),
     ),
@@ -89,7 +93,7 @@ export async function readHistoryEnd(
 }
 
 /** @param earlier pieces of the same timeline, oldest first. They supply the checkpoints before the last piece. */
-export function describeTail(last: HistoryPiece, earlier: readonly HistoryPiece[]): HistoryTail {
+export function buildHistoryTail(last: HistoryPiece, earlier: readonly HistoryPiece[]): HistoryTail {
   const revision = getLastRevision(last);
   const checkpoints = [...mergeCheckpoints([...earlier, last].map(listCheckpoints))];
   return {

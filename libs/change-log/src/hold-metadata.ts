@@ -7,7 +7,7 @@ const MAX_HELD_BYTES = 32 * 1024 * 1024;
  * Returns the snapshot's cluster with a cache that keeps the snapshot's tables and bucket chunks in memory. The replay, its verification
  * and the layout of the file all read them.
  */
-export function withHeldMetadata({ cluster, map }: OpenedSnapshot): Cluster {
+export function withInMemoryMetadataCache({ cluster, map }: OpenedSnapshot): Cluster {
   const { cache: diskCache } = cluster.store;
   const names = new Set([
     ...map.tables.map(({ digest }) => tableName(cluster.id, digest)),

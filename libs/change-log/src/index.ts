@@ -1,5 +1,5 @@
 export { getResourceKind } from './write-activity-counter.ts';
-export { describeDisagreement } from './collect-member-hashes.ts';
+export { describeMemberHashMismatch } from './collect-member-hashes.ts';
 export { type ChangeLogGap, findDifferingSegments } from './compare-segments.ts';
 export { type DataLoss, findDataLoss, isSameEtcd } from './data-loss.ts';
 export {

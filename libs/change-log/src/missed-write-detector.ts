@@ -32,13 +32,13 @@ export class KeyVersions {
     const slot = this.#slots.slotIndex(low);
     const { hashes, versions, revisions } = this.#slots;
     const isKnown = hashes[2 * slot] === low && hashes[2 * slot + 1] === high;
-    const [seenAt, seenVersion] = [revisions[slot]!, versions[slot]!];
+    const [lastSeenRevision, seenVersion] = [revisions[slot]!, versions[slot]!];
     // A deletion has no version.
     this.#slots.put(low, high, fields.version, revision);
     if (this.#slots.isFull && this.#slots.count < MAX_SLOTS) this.#slots = this.#slots.withDoubledSize();
-    if (!isKnown || seenAt === 0) return undefined;
+    if (!isKnown || lastSeenRevision === 0) return undefined;
     const isNextVersion = fields.version === 0 ? seenVersion > 0 : fields.version === seenVersion + 1;
-    return isNextVersion ? undefined : seenAt;
+    return isNextVersion ? undefined : lastSeenRevision;
   }
 }
 

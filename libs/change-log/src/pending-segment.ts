@@ -135,9 +135,9 @@ export class PendingSegment {
       .filter(({ isLate }) => !isLate)
       .map(({ revision, atMs }): WriteTime => [revision, atMs]);
     const clockError = this.revisions.reduce((most, { clockErrorMs = 0 }) => Math.max(most, clockErrorMs), 0);
-    const leaseEnds = new Set<number>();
+    const leaseEndRevisions = new Set<number>();
     for (const { revision, isLeaseEnd } of this.revisions)
-      if (isLeaseEnd !== undefined && (await isLeaseEnd)) leaseEnds.add(revision);
+      if (isLeaseEnd !== undefined && (await isLeaseEnd)) leaseEndRevisions.add(revision);
     const leases = (await Promise.all(this.leases)).filter((answer) => answer !== undefined);
     return {
       etcdCluster: this.from.etcdCluster,
@@ -158,7 +158,7 @@ export class PendingSegment {
       compacted: this.compacted,
       hashes: this.hashes.length === 0 ? undefined : this.hashes,
       leases: leases.length === 0 ? undefined : Object.fromEntries(leases),
-      activity: this.#countActivity(prefixes, leaseEnds),
+      activity: this.#countActivity(prefixes, leaseEndRevisions),
     };
   }
 

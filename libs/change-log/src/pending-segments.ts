@@ -76,7 +76,7 @@ export class PendingSegments {
    * between.
    */
   recordConnection(connectedAt: number, revision: number, askedAt: number): void {
-    this.#closeWithLastContact();
+    this.#closeSegmentAtWatchEnd();
     this.#contact = { connectedAt, seenAt: askedAt };
     this.#head = undefined;
     this.recordClusterRevision(revision, askedAt);
@@ -89,13 +89,14 @@ export class PendingSegments {
     if (revision !== openSegment.endPosition.revision) return;
     this.#contact = { ...this.#contact, seenAt: atMs };
     openSegment.liveness.upToDateAt = atMs;
-    if (this.#bytes === 0 && this.#closed.length === 0 && this.#heartbeats.isDue) this.#close(openSegment);
+    if (this.#bytes === 0 && this.#closed.length === 0 && this.#heartbeats.isDue)
+      this.#closeSegment(openSegment);
   }
 
   /** Closes the last segment of a follower that was asked to stop. */
   closeLastSegment(): void {
     if (this.#open === undefined || this.#contact.connectedAt === undefined) return;
-    this.#close(this.#open);
+    this.#closeSegment(this.#open);
     this.#closed.at(-1)!.liveness.nextRecordBy = undefined;
   }
 
@@ -171,23 +172,23 @@ export class PendingSegments {
   /** Makes the open segment ready to be stored. */
   closeOpenSegment(): void {
     const openSegment = this.#open;
-    if (openSegment !== undefined && openSegment.revisions.length > 0) this.#close(openSegment);
+    if (openSegment !== undefined && openSegment.revisions.length > 0) this.#closeSegment(openSegment);
   }
 
   /**
    * Closes the open segment after a watch has ended. An empty segment is closed too, if it is needed to record when the
    * watch was last up to date.
    */
-  #closeWithLastContact(): void {
+  #closeSegmentAtWatchEnd(): void {
     const openSegment = this.#open;
     const hasUnrecordedContact =
       (openSegment?.liveness.upToDateAt ?? 0) > this.#recordedUpToDateAt && this.#closed.length === 0;
-    if (hasUnrecordedContact) this.#close(openSegment!);
+    if (hasUnrecordedContact) this.#closeSegment(openSegment!);
     else this.closeOpenSegment();
     if (this.#open !== undefined) this.#open.liveness = {};
   }
 
-  #close(open: PendingSegment): void {
+  #closeSegment(open: PendingSegment): void {
     const nextRecordBy = this.#clock.storeNow() + this.#heartbeats.recordSegment(open.revisions.length > 0);
     open.liveness = { ...open.liveness, ...this.#contact, nextRecordBy };
     open.closedAtMs = this.#clock.now();
@@ -210,12 +211,12 @@ export class PendingSegments {
 
   /** Waits until a segment should be stored: after the interval if anything is buffered, or earlier if a segment is full. */
   async waitUntilDue(intervalMs: number, signal: AbortSignal): Promise<void> {
-    const time = new AbortController();
+    const timeoutController = new AbortController();
     const timer = setTimeout(
-      () => time.abort(),
+      () => timeoutController.abort(),
       Math.max(0, this.#closedAt + intervalMs - performance.now()),
     );
-    await this.#waitUntil(() => this.#closed.length > 0, AbortSignal.any([signal, time.signal]));
+    await this.#waitUntil(() => this.#closed.length > 0, AbortSignal.any([signal, timeoutController.signal]));
     clearTimeout(timer);
     await this.#waitUntil(() => this.#bytes > 0 || this.#closed.length > 0, signal);
     if (this.#closed.length === 0 && !signal.aborted)
@@ -244,7 +245,7 @@ export class PendingSegments {
 
   /** Waits until everything is stored, or the signal is aborted. */
   flush(signal: AbortSignal): Promise<void> {
-    this.#closeWithLastContact();
+    this.#closeSegmentAtWatchEnd();
     return this.#waitUntil(() => this.#bytes === 0, signal);
   }
 

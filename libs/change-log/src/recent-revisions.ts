@@ -71,7 +71,7 @@ export interface HistoryBreak extends ChangeLogGap {
  * @returns the revisions up to the end of the tail if etcd still has them unchanged
  * @throws EtcdError
  */
-export async function compareWithCluster(
+export async function compareHistoryTailWithEtcd(
   client: EtcdClient,
   tail: HistoryTail,
   signal: AbortSignal,

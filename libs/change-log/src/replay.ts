@@ -8,7 +8,7 @@ import {
   changeLogObjectName,
   markLive,
   openChunk,
-  readRowsOfSegments,
+  readChunksOfSegments,
   type RowChunk,
   encryptTable,
   buildTableSection,
@@ -16,15 +16,15 @@ import {
   type TableSection,
   withLiveMap,
   planReplay,
-  readRowChecksums,
-  readSegmentsAfter,
+  readFirstRowChecksums,
+  readSegmentsAfterSnapshot,
   type ReplayPlan,
   type SegmentOutline,
   ignoreObjectError,
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import { type OpenedSnapshot, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
-import { withHeldMetadata } from './hold-metadata.ts';
+import { withInMemoryMetadataCache } from './hold-metadata.ts';
 import { withSegmentChunks } from './serve-chunks-from-segments.ts';
 
 /** A state that was built by replaying the change log on a snapshot. */
@@ -60,9 +60,14 @@ export async function replayChangeLog(
 ): Promise<ReplayedState> {
   const { summary, map } = snapshot;
   const cluster =
-    maxHeldBytes > 0 && snapshot.original === undefined ? withHeldMetadata(snapshot) : snapshot.cluster;
-  const candidates = segments ?? (await readSegmentsAfter(cluster, summary, signal));
-  const lastRowChecksums = await ignoreObjectError(readRowChecksums(cluster, map, summary.revision), signal);
+    maxHeldBytes > 0 && snapshot.original === undefined
+      ? withInMemoryMetadataCache(snapshot)
+      : snapshot.cluster;
+  const candidates = segments ?? (await readSegmentsAfterSnapshot(cluster, summary, signal));
+  const lastRowChecksums = await ignoreObjectError(
+    readFirstRowChecksums(cluster, map, summary.revision),
+    signal,
+  );
   const unusableIds = new Set<string>();
   const corruptSegments: SegmentOutline[] = [];
   for (;;) {
@@ -78,8 +83,8 @@ export async function replayChangeLog(
       signal,
     )) {
       if (rows === undefined) corruptSegments.push(head);
-      const isUnbroken = unusableIds.size === previousUnusableCount;
-      if (rows === undefined || (isUnbroken && !replayedChunks.add(head, rows, chunk)))
+      const areEarlierSegmentsUsable = unusableIds.size === previousUnusableCount;
+      if (rows === undefined || (areEarlierSegmentsUsable && !replayedChunks.add(head, rows, chunk)))
         unusableIds.add(head.id);
     }
     if (unusableIds.size > previousUnusableCount) continue;
@@ -118,7 +123,7 @@ interface DecryptedSegment {
 /** Decrypts the rows of segments in order, while Node's thread pool decompresses the next ones. */
 async function* decryptSegments(
   cluster: Cluster,
-  path: readonly SegmentOutline[],
+  plannedSegments: readonly SegmentOutline[],
   decodedChunks: OpenedSnapshot['decodedChunks'],
   signal: AbortSignal | undefined,
 ): AsyncGenerator<DecryptedSegment> {
@@ -139,12 +144,12 @@ async function* decryptSegments(
     return { head, rows: decodeRowsPayload(index, values), chunk };
   };
   // A replay that continues an earlier one starts in the last segment of that one.
-  const firstChunk = path[0] && decodedChunks?.get(path[0].digest);
-  if (firstChunk !== undefined) yield { head: path[0]!, rows: firstChunk };
+  const firstChunk = plannedSegments[0] && decodedChunks?.get(plannedSegments[0].digest);
+  if (firstChunk !== undefined) yield { head: plannedSegments[0]!, rows: firstChunk };
   const pendingDecryptions: Promise<DecryptedSegment>[] = [];
-  for await (const { head, chunk } of readRowsOfSegments(
+  for await (const { head, chunk } of readChunksOfSegments(
     cluster,
-    path.slice(firstChunk === undefined ? 0 : 1),
+    plannedSegments.slice(firstChunk === undefined ? 0 : 1),
     signal,
   )) {
     const nextSegment = decryptSegment(head, chunk);
@@ -206,11 +211,16 @@ class ReplayedChunks {
     const columns = computeRowColumns(rows);
     const getCrcAtRevision = (revision: number): number | undefined =>
       columns.crc[columns.main.indexOf(revision)];
-    const end =
+    const crcAtJoinRevision =
       segment.after === reachedPosition.revision
         ? segment.before
         : getCrcAtRevision(reachedPosition.revision);
-    if (end !== undefined && reachedPosition.crc !== undefined && end !== reachedPosition.crc) return false;
+    if (
+      crcAtJoinRevision !== undefined &&
+      reachedPosition.crc !== undefined &&
+      crcAtJoinRevision !== reachedPosition.crc
+    )
+      return false;
     this.#reached = { revision: to, crc: getCrcAtRevision(to) };
     const section = buildTableSection({ digest, size: segment.rows.size }, columns);
     const { columns: _columns, ...sectionFields } = section;
@@ -257,7 +267,7 @@ class ReplayedChunks {
 }
 
 function missingRevisionsError(
-  { cluster: folder, summary: { id, cluster, compactRevision, revision: last } }: OpenedSnapshot,
+  { cluster: storeCluster, summary: { id, cluster, compactRevision, revision: last } }: OpenedSnapshot,
   revision: number,
   { reached, gapEnd, retractedBy }: ReplayPlan,
   corrupt: readonly SegmentOutline[],
@@ -271,7 +281,7 @@ function missingRevisionsError(
   const cause =
     damagedSegment === undefined
       ? ''
-      : `The object ${changeLogObjectName(folder.id, damagedSegment.rows.object)} is corrupt. `;
+      : `The object ${changeLogObjectName(storeCluster.id, damagedSegment.rows.object)} is corrupt. `;
   return new SnapshotOperationError(
     'moment.ahead',
     `neither snapshot ${id} nor the change log after it holds revision ${revision}: ${missingText}`,
@@ -282,7 +292,7 @@ function missingRevisionsError(
         cause +
         (retractedBy === undefined
           ? ''
-          : `The object ${changeLogObjectName(folder.id, retractedBy)} records that the change log differs from etcd's data after that. `) +
+          : `The object ${changeLogObjectName(storeCluster.id, retractedBy)} records that the change log differs from etcd's data after that. `) +
         `\`etcd-kloset restore-points --revision ${revision}\` searches the other snapshots of ${cluster}.`,
       context: { snapshot: id, revision, from: firstRevision, to: lastRevision },
     },

@@ -1,19 +1,19 @@
 import {
   type Cluster,
-  findLatestIntact,
+  findLatestEligibleSnapshot,
   hashOfRow,
   ignoreObjectError,
   listClusterObjects,
   mergeCheckpoints,
   planReplay,
   readCheckpoints,
-  readSegmentsAfter,
+  readSegmentsAfterSnapshot,
   readSummary,
   requireCurrentEpoch,
-  resolveSnapshot,
+  readSnapshotWithRepairs,
 } from '@etcd-kloset/kloset';
 import { findLastBackup } from './find-backup.ts';
-import { describeTail, type HistoryEnd, type HistoryTail, readHistoryEnd } from './history-end.ts';
+import { buildHistoryTail, type HistoryEnd, type HistoryTail, readHistoryEnd } from './history-end.ts';
 import { COMPARED_REVISIONS } from './recent-revisions.ts';
 import { type WatchedRow } from './watch-events-to-rows.ts';
 
@@ -47,27 +47,34 @@ export async function findResumePoint(
     now: new Date(),
     warn,
   });
-  const latestSnapshot = await findLatestIntact(cluster, listing);
+  const latestSnapshot = await findLatestEligibleSnapshot(cluster, listing);
   const snapshot =
     latestSnapshot &&
-    (await ignoreObjectError(resolveSnapshot({ ...latestSnapshot, cluster, markers: listing.markers })));
+    (await ignoreObjectError(
+      readSnapshotWithRepairs({ ...latestSnapshot, cluster, markers: listing.markers }),
+    ));
   if (snapshot?.summary.etcd.clusterId !== etcdCluster) return undefined;
   const { summary, map } = snapshot;
-  const { segments, retractedBy } = planReplay(summary, Infinity, await readSegmentsAfter(cluster, summary));
+  const { segments, retractedBy } = planReplay(
+    summary,
+    Infinity,
+    await readSegmentsAfterSnapshot(cluster, summary),
+  );
   const timeline = summary.etcd.timeline ?? segments.at(-1)?.timeline ?? 1;
   const end = await readHistoryEnd(cluster, summary, [], undefined);
   if (retractedBy !== undefined || end?.timeline !== timeline) return undefined;
 
-  const tail = describeTail(segments.at(-1) ?? summary, segments.slice(-COMPARED_REVISIONS));
+  const tail = buildHistoryTail(segments.at(-1) ?? summary, segments.slice(-COMPARED_REVISIONS));
   const revisions = new Set(Array.from({ length: COMPARED_REVISIONS }, (_, index) => tail.revision - index));
-  const isInSnapshot = summary.encoding === 'rows' && tail.revision - COMPARED_REVISIONS < summary.revision;
-  const fromTables = isInSnapshot
+  const tailOverlapsSnapshot =
+    summary.encoding === 'rows' && tail.revision - COMPARED_REVISIONS < summary.revision;
+  const snapshotCheckpoints = tailOverlapsSnapshot
     ? await ignoreObjectError(readCheckpoints(cluster, map, summary.compactRevision, revisions))
     : undefined;
   const { lastRow } = tail;
   return {
     ...tail,
-    checkpoints: mergeCheckpoints([fromTables ?? new Map(), tail.checkpoints]),
+    checkpoints: mergeCheckpoints([snapshotCheckpoints ?? new Map(), tail.checkpoints]),
     timeline,
     previous: segments.at(-1)?.id,
     matchesHash:
@@ -96,13 +103,13 @@ export async function readLatestHistoryEnd(
     now: new Date(),
     warn: () => undefined,
   });
-  const latestSnapshot = await findLatestIntact(cluster, listing);
+  const latestSnapshot = await findLatestEligibleSnapshot(cluster, listing);
   const summary =
     latestSnapshot &&
     (latestSnapshot.content?.summary ?? (await ignoreObjectError(readSummary(cluster, latestSnapshot.id))));
-  const ownBackup =
+  const sameClusterBackup =
     summary?.etcd.clusterId === etcdCluster
       ? summary
       : await findLastBackup(cluster, listing.snapshots, etcdCluster);
-  return ownBackup && readHistoryEnd(cluster, ownBackup, listing.snapshots, undefined);
+  return sameClusterBackup && readHistoryEnd(cluster, sameClusterBackup, listing.snapshots, undefined);
 }

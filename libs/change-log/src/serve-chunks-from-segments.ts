@@ -1,4 +1,4 @@
-import { type Cluster, type SegmentOutline, readSegmentRows } from '@etcd-kloset/kloset';
+import { type Cluster, type SegmentOutline, readSegmentChunk } from '@etcd-kloset/kloset';
 import { type Storage, wrapStorage } from '@etcd-kloset/storage';
 
 /**
@@ -31,7 +31,7 @@ export function withSegmentChunks(
       async get(name, range, options) {
         const segment = segments.get(name);
         const objectBytes =
-          inMemory.get(name) ?? (segment && (await readSegmentRows(cluster, segment, options?.signal)));
+          inMemory.get(name) ?? (segment && (await readSegmentChunk(cluster, segment, options?.signal)));
         if (objectBytes === undefined) return storage.get(name, range, options);
         const { offset, length } = range ?? { offset: 0, length: objectBytes.length };
         return Buffer.from(objectBytes.subarray(offset, offset + length));

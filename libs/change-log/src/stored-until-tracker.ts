@@ -37,7 +37,7 @@ export class StoredTimes {
 
   recordStoredRevision(revision: number): void {
     this.#stored = Math.max(this.#stored ?? 0, revision);
-    this.#reportIfComplete();
+    this.#reportStoredUntil();
   }
 
   /** Records that the cluster's revision was at most this one at a time. */
@@ -45,10 +45,10 @@ export class StoredTimes {
     if (this.#observed.at(-1)?.revision === revision || this.#observed.length === MAX_OBSERVATIONS)
       this.#observed.pop();
     this.#observed.push({ revision, time });
-    this.#reportIfComplete();
+    this.#reportStoredUntil();
   }
 
-  #reportIfComplete(): void {
+  #reportStoredUntil(): void {
     const revision = this.#stored;
     if (revision === undefined) return;
     const lastStoredObservation = this.#observed.findLast((observation) => observation.revision <= revision);

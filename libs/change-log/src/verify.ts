@@ -22,7 +22,7 @@ import {
   createKeyHasher,
   LENGTH,
   MAIN,
-  openPrivateFile,
+  openAnonymousTempFile,
   ROW_F64,
   ROW_U32,
   RowLog,
@@ -79,13 +79,19 @@ export async function verifyReplayAgainstRecordedHashes(
       (extendedReplay !== undefined && each.revision === nextHashRevision),
   );
   // A replay appends its chunks to those of its base.
-  const ownChunks = state.map.rowChunks.length;
+  const stateChunkCount = state.map.rowChunks.length;
   const visitOwnRows: KeyRowVisitor | undefined =
     visit &&
     ((rows, row, chunk, columns, entry) => {
-      if (chunk < ownChunks) visit(rows, row, chunk, columns, entry);
+      if (chunk < stateChunkCount) visit(rows, row, chunk, columns, entry);
     });
-  const result = await compareHashes(extendedReplay ?? state, base, surroundingHashes, signal, visitOwnRows);
+  const result = await recomputeAndCompareHashes(
+    extendedReplay ?? state,
+    base,
+    surroundingHashes,
+    signal,
+    visitOwnRows,
+  );
   if (result.status === 'mismatch') return result;
   const verifiedUpTo = extendedReplay === undefined ? verifiedRevision : revision;
   return { status: verifiedUpTo === revision ? 'verified' : 'unverified', verifiedUpTo };
@@ -119,7 +125,7 @@ export async function verifyChangeLog(
   const state =
     lastRevision === undefined ? undefined : await replayIfPossible(snapshot, lastRevision, segments, signal);
   if (state === undefined) return { status: 'unverified', verifiedUpTo: undefined };
-  return compareHashes(
+  return recomputeAndCompareHashes(
     state,
     snapshot.summary,
     hashes.filter(({ revision }) => !onlyNewest || revision === lastRevision),
@@ -160,7 +166,7 @@ async function replayIfPossible(
 }
 
 /** @param hashes by revision */
-async function compareHashes(
+async function recomputeAndCompareHashes(
   state: OpenedSnapshot,
   base: SnapshotSummary,
   hashes: readonly RecordedHash[],
@@ -174,9 +180,9 @@ async function compareHashes(
     if (visit !== undefined) await readKeys(visit);
     return { status: 'unverified', verifiedUpTo };
   }
-  const log = new RowLog({ openSpill: () => openPrivateFile(tmpdir()) });
+  const log = new RowLog({ openSpill: () => openAnonymousTempFile(tmpdir()) });
   try {
-    await readKeys(createRowLogger(log, visit));
+    await readKeys(createHashKVRowCollector(log, visit));
     const rows = new RowRuns(log);
     if (log.count > 0) rows.add(0, log.count);
     for (const [revision, answers] of Map.groupBy(hashes, (each) => each.revision)) {
@@ -204,7 +210,7 @@ async function compareHashes(
 }
 
 /** Collects what HashKV needs: each row's checksum from the tables, and its key from the chunk's index. */
-function createRowLogger(log: RowLog, visit: KeyRowVisitor | undefined): KeyRowVisitor {
+function createHashKVRowCollector(log: RowLog, visit: KeyRowVisitor | undefined): KeyRowVisitor {
   const hasher = createKeyHasher();
   return (rows, row, chunk, columns, entry) => {
     const key = rows.userKey(row) ?? NO_KEY;

@@ -55,11 +55,11 @@ export async function* convertWatchEventsToRows(
       nextRevision = revision + 1n;
     }
     const rows = events.map(({ keyValue, isDelete }, sub) => {
-      const seenAt = versions.recordChange(keyValue, mainRevision);
+      const revisionBeforeMissedChange = versions.recordChange(keyValue, mainRevision);
       // If no revision lies between the two changes, the earlier one must be from another timeline, so the
       // gap includes it.
-      if (seenAt !== undefined && seenAt <= afterRevision)
-        afterRevision = BigInt(Math.min(seenAt, mainRevision - 2));
+      if (revisionBeforeMissedChange !== undefined && revisionBeforeMissedChange <= afterRevision)
+        afterRevision = BigInt(Math.min(revisionBeforeMissedChange, mainRevision - 2));
       return {
         key: encodeRowKey(mainRevision, sub, isDelete),
         value: isDelete ? buildTombstoneValue(keyValue) : keyValue,

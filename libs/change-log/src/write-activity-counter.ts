@@ -28,7 +28,7 @@ interface KeyPlace {
  * Returns only the resource kind and namespace of an etcd key, because they go into segment headers, which a writer key
  * can read.
  */
-function locateKey(key: Uint8Array, prefixes: readonly string[]): KeyPlace {
+function parseKindAndNamespace(key: Uint8Array, prefixes: readonly string[]): KeyPlace {
   const text = Buffer.from(key.buffer, key.byteOffset, Math.min(key.length, MAX_KEY_BYTES)).toString(
     'latin1',
   );
@@ -43,7 +43,7 @@ function locateKey(key: Uint8Array, prefixes: readonly string[]): KeyPlace {
 
 /** Returns the Kubernetes resource of a key, or an empty string. @param prefixes the key prefixes of the API servers */
 export function getResourceKind(key: Uint8Array, prefixes: readonly string[] = KNOWN_PREFIXES): string {
-  return locateKey(key, prefixes).kind;
+  return parseKindAndNamespace(key, prefixes).kind;
 }
 
 interface Change {
@@ -58,8 +58,8 @@ export class ActivityCounter {
 
   /** @param update the new value, if the write changed an existing key */
   addWrite(change: Change, prefixes: readonly string[], update: Buffer | undefined): void {
-    const { kind, namespace } = locateKey(change.key, prefixes);
-    const entry = this.#findEntry(change, kind);
+    const { kind, namespace } = parseKindAndNamespace(change.key, prefixes);
+    const entry = this.#getOrCreateEntry(change, kind);
     entry.written++;
     if (update === undefined || !CASCADING_KINDS.has(kind)) return;
     entry.firstUpdate ??= change.revision;
@@ -71,8 +71,8 @@ export class ActivityCounter {
 
   /** @param isLeased whether the key was attached to a lease, which deletes it when it expires */
   addDeletion(change: Change, prefixes: readonly string[], isLeased: boolean): void {
-    const { kind, namespace } = locateKey(change.key, prefixes);
-    const entry = this.#findEntry(change, isLeased ? LEASED_KEYS : kind);
+    const { kind, namespace } = parseKindAndNamespace(change.key, prefixes);
+    const entry = this.#getOrCreateEntry(change, isLeased ? LEASED_KEYS : kind);
     entry.deleted++;
     entry.firstDeletion ??= change.revision;
     if (namespace === undefined || entry.kind !== kind || isRoutinelyDeletedKind(kind)) return;
@@ -86,7 +86,7 @@ export class ActivityCounter {
     return [...this.#entries.values()];
   }
 
-  #findEntry({ atMs }: Change, ownKind: string): SegmentActivity {
+  #getOrCreateEntry({ atMs }: Change, ownKind: string): SegmentActivity {
     const minute = Math.floor(atMs / 60_000);
     const hasSpace = this.#entries.size < MAX_ENTRIES || this.#entries.has(`${minute} ${ownKind}`);
     // After a long outage, one segment spans many minutes. Namespaces and routinely deleted kinds keep their own

@@ -116,11 +116,11 @@ interface Page<Item> {
  * @throws ApiProblem
  */
 export async function* itemsOf<Item>(
-  page: (cursor: string | undefined) => Promise<Answered<Page<Item>>>,
+  fetchPage: (cursor: string | undefined) => Promise<Answered<Page<Item>>>,
 ): AsyncGenerator<Item, void, undefined> {
   let cursor: string | undefined;
   do {
-    const { items, next: nextCursor } = await bodyOf(page(cursor));
+    const { items, next: nextCursor } = await bodyOf(fetchPage(cursor));
     yield* items;
     cursor = nextCursor;
   } while (cursor !== undefined);
@@ -140,20 +140,21 @@ const WITHOUT_BODY: ReadonlySet<number> = new Set([204, 205, 304]);
  * Wraps a response so that reading it fails beyond a size limit. This keeps a misbehaving server from
  * exhausting memory.
  */
-export function limitResponseSize(answer: Response, maxBytes: number): Response {
+export function limitResponseSize(originalResponse: Response, maxBytes: number): Response {
   // A custom `fetch` may return another kind of body. Browsers provide an empty stream even if the status
   // allows no body.
-  if (!(answer.body instanceof ReadableStream) || WITHOUT_BODY.has(answer.status)) return answer;
+  if (!(originalResponse.body instanceof ReadableStream) || WITHOUT_BODY.has(originalResponse.status))
+    return originalResponse;
   let bytes = 0;
-  const counter = new TransformStream<Uint8Array, Uint8Array>({
+  const sizeLimiter = new TransformStream<Uint8Array, Uint8Array>({
     transform(part, controller) {
       bytes += part.byteLength;
-      if (bytes > maxBytes) controller.error(tooLargeError(answer, maxBytes));
+      if (bytes > maxBytes) controller.error(tooLargeError(originalResponse, maxBytes));
       else controller.enqueue(part);
     },
   });
-  const limitedResponse = new Response(answer.body.pipeThrough(counter), answer);
-  return Object.defineProperty(limitedResponse, 'url', { value: answer.url });
+  const limitedResponse = new Response(originalResponse.body.pipeThrough(sizeLimiter), originalResponse);
+  return Object.defineProperty(limitedResponse, 'url', { value: originalResponse.url });
 }
 
 export function tooLargeError(answer: Pick<Response, 'status' | 'headers'>, maxBytes: number): ApiProblem {

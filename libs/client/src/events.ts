@@ -85,13 +85,13 @@ async function openEventStream(
     accept: 'text/event-stream',
     ...(after === undefined ? {} : { 'last-event-id': after }),
   };
-  const answer = await fetchFunction(
+  const response = await fetchFunction(
     new Request(`${url.replace(/\/$/, '')}/v1/events${search}`, { headers, signal }),
   );
-  if (answer.ok && answer.body !== null) return answer.body;
+  if (response.ok && response.body !== null) return response.body;
   throw new ApiProblem(
-    answer,
-    await limitResponseSize(answer, MAX_MESSAGE_BYTES)
+    response,
+    await limitResponseSize(response, MAX_MESSAGE_BYTES)
       .json()
       .catch(() => undefined),
   );

@@ -1,4 +1,4 @@
-import { type Cluster, type Marker, readMarkers, listClusterObjects } from '@etcd-kloset/kloset';
+import { type Cluster, type Marker, readValidMarkers, listClusterObjects } from '@etcd-kloset/kloset';
 
 /** The signed result that a drill stores. Only `type`, `snapshot` and `passed` are always present. */
 export interface DrillReport {
@@ -8,7 +8,7 @@ export interface DrillReport {
   /** The error code of a failed drill. */
   readonly code?: string | undefined;
   readonly message?: string | undefined;
-  /** The output of a failed probe, encrypted for the owner key. See `decryptOutput`. */
+  /** The output of a failed probe, encrypted for the owner key. See `decryptProbeOutput`. */
   readonly output?: string | undefined;
   readonly confirmedBy?: string | undefined;
   readonly revision?: number | undefined;
@@ -46,7 +46,7 @@ export async function readNewestReports<Type extends string>(
   for (let offset = 0; offset < newestFirst.length; offset += AT_ONCE) {
     if (types.every((type) => newestMarkers[type] !== undefined)) break;
     const batch = newestFirst.slice(offset, offset + AT_ONCE);
-    for (const marker of (await readMarkers(cluster, 'report', batch)).values()) {
+    for (const marker of (await readValidMarkers(cluster, 'report', batch)).values()) {
       const type = types.find((each) => each === marker['type']);
       if (type !== undefined && isWanted(marker)) newestMarkers[type] ??= marker;
     }
@@ -74,7 +74,7 @@ export async function listDrillReports(
   const reports = [];
   // Checks write reports too, so it is not known in advance how many must be read.
   for (let offset = 0; offset < ids.length && reports.length < limit; offset += AT_ONCE) {
-    for (const [id, report] of await readMarkers(cluster, 'report', ids.slice(offset, offset + AT_ONCE)))
+    for (const [id, report] of await readValidMarkers(cluster, 'report', ids.slice(offset, offset + AT_ONCE)))
       if (isDrillReport(report)) reports.push({ ...report, id });
   }
   return reports.sort((a, b) => (a.id < b.id ? 1 : -1)).slice(0, limit);

@@ -16,7 +16,7 @@ import {
   readTable,
   repair,
   encryptRecord,
-  snapshotName,
+  snapshotRecordName,
   type SnapshotSummary,
   tableName,
 } from '@etcd-kloset/kloset';
@@ -44,7 +44,7 @@ import {
 import { drillSnapshot, type DrillOptions } from './drill.ts';
 import { findDrillTools } from './find-etcd-programs.ts';
 import { listDrillReports } from './drill-report.ts';
-import { decryptOutput } from './encrypt-probe-output.ts';
+import { decryptProbeOutput } from './encrypt-probe-output.ts';
 
 for (const version of testedEtcdVersions()) {
   await describeWith(requireEtcd(version), `a drill of etcd ${version}`, (tools: EtcdTools) => {
@@ -189,7 +189,7 @@ for (const version of testedEtcdVersions()) {
       const id = newTimestampedId(new Date());
       const hashKV = verifiedSnapshot.hashKV.map((answer) => ({ ...answer, hash: 1 }));
       const summary = { ...verifiedSnapshot, id, hashKV };
-      const name = snapshotName(test.cluster.id, id);
+      const name = snapshotRecordName(test.cluster.id, id);
       await test.storage.put(name, encryptRecord(ring, test.cluster.id, summary, map, record.needs));
       const { failure } = await runDrill(id);
       expect(failure).toMatchObject({
@@ -236,7 +236,7 @@ for (const version of testedEtcdVersions()) {
         const [report] = await listDrillReports(test.cluster, 1);
         expect(report).toMatchObject({ id: missed.report, passed: false });
         expect(Buffer.from(report!.output!, 'base64').includes('not there')).toBe(false);
-        expect(decryptOutput(test.cluster, report!.output!)).toBe('not there');
+        expect(decryptProbeOutput(test.cluster, report!.output!)).toBe('not there');
       });
 
       it('fails when etcd does not start on it', async () => {

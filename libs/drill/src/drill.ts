@@ -10,9 +10,9 @@ import {
   KlosetStoreError,
   listClusterObjects,
   putReport,
-  resolveSnapshot,
+  readSnapshotWithRepairs,
   type SnapshotSummary,
-  readSegmentsAfter,
+  readSegmentsAfterSnapshot,
 } from '@etcd-kloset/kloset';
 import {
   preferAbortReason,
@@ -25,9 +25,9 @@ import {
 } from '@etcd-kloset/snapshot-io';
 import {
   deriveSnapshotAtRevision,
-  findNameAmbiguity,
+  findAmbiguousLatestWarning,
   findLaterCompactRevision,
-  restoreArguments,
+  buildEtcdutlRestoreArguments,
   resolveRestoreOptions,
   restoreWarnings,
   restoreToFile,
@@ -47,7 +47,7 @@ import { type DrillTools, requireCompatibleEtcd } from './find-etcd-programs.ts'
 import { createDrillWorkspace, type DrillWorkspace } from './workspace.ts';
 import { type Probe, runProbe } from './run-probe.ts';
 import { startTemporaryEtcd, type ThrowawayEtcd, generateMemberName } from './throwaway-etcd.ts';
-import { encryptOutput } from './encrypt-probe-output.ts';
+import { encryptProbeOutput } from './encrypt-probe-output.ts';
 import { verifyChangeLog } from '@etcd-kloset/change-log';
 
 export interface DrillOptions extends Observer {
@@ -134,7 +134,7 @@ export async function drillSnapshot(
   }
   const previousDrill =
     lastReports.drill !== undefined && isDrillReport(lastReports.drill) ? lastReports.drill : undefined;
-  const earlierCounts = warnIfKeysVanished(partialResult, previousDrill, warn);
+  const keyCountBaseline = warnIfMostKeysVanished(partialResult, previousDrill, warn);
   const { restore, 'data-dir': dataDir, start } = partialResult.stages;
   const result = {
     snapshot: id,
@@ -151,10 +151,10 @@ export async function drillSnapshot(
   const report: DrillReport & { tool: string } = {
     type: 'drill',
     ...result,
-    ...(earlierCounts && { before: earlierCounts }),
+    ...(keyCountBaseline && { before: keyCountBaseline }),
     ...(partialResult.changeLog && { changeLog: [{ snapshot: id, ...partialResult.changeLog }] }),
     ...(failure && { code: failure.code, message: failure.message }),
-    ...(typeof output === 'string' && output !== '' && { output: encryptOutput(cluster, output) }),
+    ...(typeof output === 'string' && output !== '' && { output: encryptProbeOutput(cluster, output) }),
     tool: `etcd-kloset ${version}`,
   };
   const { proof, proofReason } = partialResult.summary ?? {};
@@ -207,7 +207,7 @@ async function runStages(
   };
   const startedAt = performance.now();
   const { markers } = await listClusterObjects(cluster, signal);
-  const resolvedSnapshot = { cluster, ...(await resolveSnapshot({ cluster, id, markers })) };
+  const resolvedSnapshot = { cluster, ...(await readSnapshotWithRepairs({ cluster, id, markers })) };
   partialResult.summary = resolvedSnapshot.summary;
   const { revision = resolvedSnapshot.summary.revision } = options;
   const snapshot =
@@ -230,12 +230,12 @@ async function runStages(
     partialResult.stages.restore! += Math.round(readingMs);
     options.note?.(`${tools.restore.program} ${tools.restore.version} is creating a data directory`);
     await runTimedStage('data-dir', async () => {
-      const choices = resolveRestoreOptions(snapshot, { name, bumpRevision: 0 });
-      await runTool(tools.restore.path, restoreArguments(choices, file, dataDir), signal);
+      const restoreOptions = resolveRestoreOptions(snapshot, { name, bumpRevision: 0 });
+      await runTool(tools.restore.path, buildEtcdutlRestoreArguments(restoreOptions, file, dataDir), signal);
       await rm(file);
     });
-    const database = path.join(dataDir, 'member', 'snap', 'db');
-    rows = await readRestoredRows(database, workspace, snapshot, signal);
+    const databasePath = path.join(dataDir, 'member', 'snap', 'db');
+    rows = await readRestoredRows(databasePath, workspace, snapshot, signal);
     options.note?.(`starting etcd ${tools.etcd.version} on the restored data`);
     const { path: program } = tools.etcd;
     const runningEtcd = await runTimedStage('start', () =>
@@ -251,7 +251,7 @@ async function runStages(
       partialResult.confirmedBy = await verifyRestoredData(summary, partialResult.answer, rows);
     });
     await emitRestoreWarnings(snapshot, warn);
-    await verifyChangeLogAfter(resolvedSnapshot, partialResult, signal);
+    await verifyChangeLogAfterSnapshot(resolvedSnapshot, partialResult, signal);
     if (probe !== undefined)
       await runTimedStage('probe', () =>
         runProbe(probe, buildProbeEnvironment(runningEtcd.endpoint, summary), workspace, signal),
@@ -267,12 +267,12 @@ async function runStages(
 }
 
 /** A drill holds the owner key, which no other service needs, so it also compares the change log with etcd's newest hash. */
-async function verifyChangeLogAfter(
+async function verifyChangeLogAfterSnapshot(
   snapshot: OpenedSnapshot,
   partialResult: PartialResult,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const segments = await readSegmentsAfter(snapshot.cluster, snapshot.summary, signal);
+  const segments = await readSegmentsAfterSnapshot(snapshot.cluster, snapshot.summary, signal);
   const result = await verifyChangeLog(snapshot, segments, { onlyNewest: true, signal });
   if (result.status !== 'unverified') partialResult.changeLog = result;
   if (result.status !== 'mismatch') return;
@@ -369,7 +369,7 @@ async function queryEtcdAtRevision(
 async function emitRestoreWarnings(snapshot: OpenedSnapshot, warn: Observer['warn']): Promise<void> {
   const { alarms } = await readAlarmsAndAuthState(snapshot);
   for (const sentence of restoreWarnings(snapshot, { alarms, authEnabled: false })) warn?.(sentence);
-  const ambiguity = await findNameAmbiguity(snapshot);
+  const ambiguity = await findAmbiguousLatestWarning(snapshot);
   if (ambiguity !== undefined) warn?.(ambiguity);
 }
 
@@ -394,13 +394,16 @@ function buildProbeEnvironment(
  *
  * @returns the earlier snapshot that had the keys
  */
-function warnIfKeysVanished(
+function warnIfMostKeysVanished(
   { answer }: PartialResult,
-  last: DrillReport | undefined,
+  lastPassedDrill: DrillReport | undefined,
   warn: (sentence: string) => void,
 ): DrillReport['before'] {
-  const baseline = last?.before ?? { snapshot: last?.snapshot ?? '', keys: last?.keys ?? 0 };
-  if (answer === undefined) return last?.before;
+  const baseline = lastPassedDrill?.before ?? {
+    snapshot: lastPassedDrill?.snapshot ?? '',
+    keys: lastPassedDrill?.keys ?? 0,
+  };
+  if (answer === undefined) return lastPassedDrill?.before;
   if (answer.keys * 2 >= baseline.keys) {
     if (answer.keys === 0) warn('the snapshot has no keys: check whether the cluster should be empty');
     return undefined;

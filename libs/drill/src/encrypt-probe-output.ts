@@ -5,7 +5,7 @@
 import { type Cluster, openChunk, encryptChunk } from '@etcd-kloset/kloset';
 
 /** @returns Base64, for the `output` field of a report */
-export function encryptOutput({ ring, id: cluster }: Cluster, output: string): string {
+export function encryptProbeOutput({ ring, id: cluster }: Cluster, output: string): string {
   const { store, epoch } = ring;
   const sections = { index: new Uint8Array(0), values: Buffer.from(output) };
   return Buffer.concat(
@@ -14,7 +14,7 @@ export function encryptOutput({ ring, id: cluster }: Cluster, output: string): s
 }
 
 /** @throws KlosetStoreError `key.needs-owner`, `object.malformed`, `seal.does-not-open` */
-export function decryptOutput({ ring, id: cluster }: Cluster, encrypted: string): string {
+export function decryptProbeOutput({ ring, id: cluster }: Cluster, encrypted: string): string {
   const getPrivateKey = (epoch: number): Uint8Array => ring.dataPrivateKey(epoch);
   const chunk = openChunk(
     Buffer.from(encrypted, 'base64'),

@@ -59,7 +59,7 @@ export function createEtcdReader(endpoint: string, signal: AbortSignal | undefin
       // EtcdError would fail the drill.
       if (cause instanceof TypeError) throw cause;
       const message = `${endpoint} failed a request: ${(cause as Error).message}`;
-      throw new EtcdError(classifyFailure(cause), message, { context: { endpoint }, cause });
+      throw new EtcdError(toEtcdErrorCode(cause), message, { context: { endpoint }, cause });
     }
   }
 
@@ -91,7 +91,7 @@ export function createEtcdReader(endpoint: string, signal: AbortSignal | undefin
   };
 }
 
-function classifyFailure(error: unknown): EtcdError['code'] {
+function toEtcdErrorCode(error: unknown): EtcdError['code'] {
   if (error instanceof EtcdPermissionDeniedError) return 'etcd.permission-denied';
   if (error instanceof GRPCDeadlineExceededError) return 'etcd.timeout';
   if (error instanceof GRPCUnavailableError) return 'etcd.unreachable';

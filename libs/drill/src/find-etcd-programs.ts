@@ -47,13 +47,15 @@ export function requireCompatibleEtcd(
   { etcd: { version, storageVersion } }: Pick<SnapshotSummary, 'etcd'>,
   { etcd }: DrillTools,
 ): void {
-  const source = parseMinorVersion(version) ?? parseMinorVersion(storageVersion);
+  const snapshotEtcdVersion = parseMinorVersion(version) ?? parseMinorVersion(storageVersion);
   const etcdVersion = parseMinorVersion(etcd.version)!;
-  if (source === undefined || compareMinors(source, etcdVersion) <= 0) return;
+  if (snapshotEtcdVersion === undefined || compareMinors(snapshotEtcdVersion, etcdVersion) <= 0) return;
   throw new SnapshotOperationError(
     'drill.unfit-etcd',
-    `the snapshot is from etcd ${formatMinorVersion(source)}, but etcd ${etcd.version} (${etcd.path}) is older`,
-    { advice: `Specify etcd and etcdutl ${formatMinorVersion(source)} with --etcd and --etcdutl.` },
+    `the snapshot is from etcd ${formatMinorVersion(snapshotEtcdVersion)}, but etcd ${etcd.version} (${etcd.path}) is older`,
+    {
+      advice: `Specify etcd and etcdutl ${formatMinorVersion(snapshotEtcdVersion)} with --etcd and --etcdutl.`,
+    },
   );
 }
 

@@ -1,4 +1,4 @@
 export { type DrillReport, isDrillReport, listDrillReports, readNewestReports } from './drill-report.ts';
 export { type DrillTools, findDrillTools } from './find-etcd-programs.ts';
 export { drillSnapshot, type DrillResult } from './drill.ts';
-export { decryptOutput } from './encrypt-probe-output.ts';
+export { decryptProbeOutput } from './encrypt-probe-output.ts';

@@ -29,21 +29,21 @@ const MAX_OUTPUT = 4_000;
 export async function runProbe(
   { command, timeoutMs = TIMEOUT_MS }: Probe,
   variables: Readonly<Record<string, string>>,
-  place: DrillWorkspace,
+  workspace: DrillWorkspace,
   signal?: AbortSignal,
 ): Promise<void> {
   signal?.throwIfAborted();
   const child = spawn('/bin/sh', ['-c', command], {
-    cwd: place.folder,
+    cwd: workspace.folder,
     stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
     env: { ...withoutEtcdVariables(process.env), ...variables },
   });
-  const group = child.pid === undefined ? undefined : -child.pid;
-  if (group !== undefined) place.watch(group);
+  const negatedProcessGroupId = child.pid === undefined ? undefined : -child.pid;
+  if (negatedProcessGroupId !== undefined) workspace.watch(negatedProcessGroupId);
   const signalGroup = (signalName: NodeJS.Signals): void => {
     try {
-      if (group !== undefined) process.kill(group, signalName);
+      if (negatedProcessGroupId !== undefined) process.kill(negatedProcessGroupId, signalName);
     } catch {
       // All processes of the group have already exited.
     }
@@ -75,13 +75,13 @@ export async function runProbe(
   // Kill any processes that the probe left running.
   signalGroup('SIGKILL');
   await Promise.race([closePromise, sleep(GRACE_MS, undefined, { ref: false })]);
-  if (group !== undefined) place.forget(group);
+  if (negatedProcessGroupId !== undefined) workspace.forget(negatedProcessGroupId);
   signal?.throwIfAborted();
-  const isStopped = stopController.signal.aborted;
-  if (failure === undefined && !isStopped) return;
+  const hasTimedOut = stopController.signal.aborted;
+  if (failure === undefined && !hasTimedOut) return;
   throw new SnapshotOperationError(
     'drill.probe-failed',
-    `the probe ${isStopped ? `did not finish within ${timeoutMs / 1000} s` : failure}`,
+    `the probe ${hasTimedOut ? `did not finish within ${timeoutMs / 1000} s` : failure}`,
     {
       advice: 'Check the output of the probe. The address of the restored etcd is in ETCDCTL_ENDPOINTS.',
       context: { output: output.trim() },

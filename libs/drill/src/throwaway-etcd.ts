@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EtcdError } from '@etcd-kloset/etcd';
-import { SnapshotOperationError, surviveHangup } from '@etcd-kloset/snapshot-io';
+import { SnapshotOperationError, getNohupSpawnOptions } from '@etcd-kloset/snapshot-io';
 import { pollUntil } from '@etcd-kloset/timing';
 import { type EtcdReader } from './etcd-reader.ts';
 import { type DrillWorkspace } from './workspace.ts';
@@ -61,7 +61,7 @@ export async function startTemporaryEtcd(options: ThrowawayOptions): Promise<Thr
         async whyFailed(error) {
           if (!(error instanceof EtcdError)) return error;
           await Promise.race([sleep(END_MS), etcdProcess.ended]);
-          return exitError(etcdProcess, options) ?? error;
+          return buildErrorIfEtcdExited(etcdProcess, options) ?? error;
         },
         stop: () => stopEtcd(etcdProcess, reader),
       };
@@ -98,7 +98,11 @@ function spawnEtcd(
       // Leave room in the quota, because a probe may write.
       `--quota-backend-bytes=${2 * databaseBytes + 2 * GIB}`,
     ],
-    { stdio: ['ignore', 'ignore', 'pipe'], env: withoutEtcdVariables(process.env), ...surviveHangup() },
+    {
+      stdio: ['ignore', 'ignore', 'pipe'],
+      env: withoutEtcdVariables(process.env),
+      ...getNohupSpawnOptions(),
+    },
   );
   let stderrText = '';
   let end: string | undefined;
@@ -121,7 +125,7 @@ function spawnEtcd(
   return { child, endpoint, ended: exitPromise, end: () => end, readStderr: () => stderrText };
 }
 
-function exitError(
+function buildErrorIfEtcdExited(
   { end, readStderr }: Running,
   { program }: ThrowawayOptions,
 ): SnapshotOperationError | undefined {
@@ -138,7 +142,7 @@ async function waitUntilServing(running: Running, options: ThrowawayOptions): Pr
     throw etcdFailedError(`${program} does not serve the restored data`, lastError.message);
   };
   const attemptConnection = async (): Promise<EtcdReader | undefined> => {
-    const end = exitError(running, options);
+    const end = buildErrorIfEtcdExited(running, options);
     if (end !== undefined) throw end;
     const connection = await tryConnect(running.endpoint, name, signal);
     if (!(connection instanceof EtcdError)) return connection;
@@ -206,9 +210,9 @@ function extractLastError(stderrText: string): string {
   return [readLogField('msg') ?? line, readLogField('error')].filter((each) => each !== undefined).join(': ');
 }
 
-function etcdFailedError(how: string, words: string): SnapshotOperationError {
-  const message = `${how}${words === '' ? '' : `: ${words.slice(0, 1000)}`}`;
-  return /no space left on device/i.test(words)
+function etcdFailedError(summary: string, errorDetail: string): SnapshotOperationError {
+  const message = `${summary}${errorDetail === '' ? '' : `: ${errorDetail.slice(0, 1000)}`}`;
+  return /no space left on device/i.test(errorDetail)
     ? new SnapshotOperationError('drill.no-space', message, {
         advice: 'Choose a folder on a larger disk with --temp-dir.',
       })

@@ -15,7 +15,7 @@ import {
   LENGTH,
   MAIN,
   findNewestLiveRows,
-  openPrivateFile,
+  openAnonymousTempFile,
   readMainRevision,
   readSubRevision,
   ROW_F64,
@@ -76,7 +76,7 @@ export async function verifyRestoredData(
   const keys = await rows.keys(etcd.revision);
   if (keys !== etcd.keys)
     throw inconsistentSnapshotError(summary, `etcd finds ${etcd.keys} keys in it, but its rows have ${keys}`);
-  await requireRecordedAnswersMatch(summary, rows);
+  await requireRecordedHashesMatch(summary, rows);
   return summary.hashKV.some(({ equal }) => equal) ? 'members' : 'rows';
 }
 
@@ -84,18 +84,18 @@ export async function verifyRestoredData(
  * The rows of an opaque snapshot are unknown, so only the source member's answer can be compared with etcd's.
  */
 function verifyOpaqueSnapshot(summary: Facts, etcd: EtcdAnswer): ConfirmedBy | undefined {
-  const source = summary.hashKV.find(
+  const sourceMemberHash = summary.hashKV.find(
     (each) => each.source && each.revision === etcd.revision && each.compactRevision === etcd.compactRevision,
   );
-  if (source === undefined) return undefined;
-  if (source.hash === etcd.hash) return 'members';
+  if (sourceMemberHash === undefined) return undefined;
+  if (sourceMemberHash.hash === etcd.hash) return 'members';
   throw inconsistentSnapshotError(
     summary,
-    `etcd gives the HashKV ${etcd.hash} for it, but the member that it came from gave ${source.hash}`,
+    `etcd gives the HashKV ${etcd.hash} for it, but the member that it came from gave ${sourceMemberHash.hash}`,
   );
 }
 
-async function requireRecordedAnswersMatch(summary: Facts, rows: RestoredRows): Promise<void> {
+async function requireRecordedHashesMatch(summary: Facts, rows: RestoredRows): Promise<void> {
   for (const { member, memberId, revision, compactRevision, hash, equal } of summary.hashKV) {
     const [computedHash] = await rows.hashes(revision, [compactRevision]);
     if ((computedHash === hash) === equal) continue;
@@ -184,7 +184,7 @@ async function readRows(
   folder: string,
   signal: AbortSignal | undefined,
 ): Promise<RestoredRows | undefined> {
-  const log = new RowLog({ openSpill: () => openPrivateFile(folder) });
+  const log = new RowLog({ openSpill: () => openAnonymousTempFile(folder) });
   const hasher = createKeyHasher();
   const yieldIfDue = createEventLoopYielder(signal);
   const keyBounds = { keyStart: 0, keyEnd: 0 };

@@ -41,48 +41,48 @@ export async function createDrillWorkspace(
   parent: string,
   neededBytes: number,
   warn?: (sentence: string) => void,
-  mostBytes = Infinity,
+  maxBytes = Infinity,
 ): Promise<DrillWorkspace> {
-  const folder = await makeFolder(parent, neededBytes, warn, mostBytes);
+  const folder = await prepareDrillFolder(parent, neededBytes, warn, maxBytes);
   // Give the cleanup process its own process group, so that it survives Ctrl-C and can clean up.
-  const guard = spawn('/bin/sh', ['-c', GUARD, 'etcd-kloset-drill', folder], {
+  const cleanupProcess = spawn('/bin/sh', ['-c', GUARD, 'etcd-kloset-drill', folder], {
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,
   });
   // Ignore a cleanup process that could not start or was killed, because the drill also does its own cleanup.
-  guard.on('error', () => undefined);
-  guard.stdin.on('error', () => undefined);
-  guard.unref();
+  cleanupProcess.on('error', () => undefined);
+  cleanupProcess.stdin.on('error', () => undefined);
+  cleanupProcess.unref();
   const runningPids = new Set<number>();
-  const sendToGuard = (line: string): void => void guard.stdin.write(`${line}\n`);
+  const sendToCleanupProcess = (line: string): void => void cleanupProcess.stdin.write(`${line}\n`);
   return {
     folder,
     watch(pid) {
       runningPids.add(pid);
-      sendToGuard([...runningPids].join(' '));
+      sendToCleanupProcess([...runningPids].join(' '));
     },
     forget(pid) {
-      if (runningPids.delete(pid)) sendToGuard([...runningPids].join(' '));
+      if (runningPids.delete(pid)) sendToCleanupProcess([...runningPids].join(' '));
     },
     async remove() {
       try {
         await rm(folder, { recursive: true, force: true, maxRetries: 3 });
-        sendToGuard('done');
+        sendToCleanupProcess('done');
       } finally {
-        guard.stdin.end();
+        cleanupProcess.stdin.end();
       }
     },
   };
 }
 
-async function makeFolder(
+async function prepareDrillFolder(
   parent: string,
   neededBytes: number,
   warn: ((sentence: string) => void) | undefined,
-  mostBytes: number,
+  maxBytes: number,
 ): Promise<string> {
   try {
-    await requireFreeSpace(parent, neededBytes, mostBytes);
+    await requireFreeSpace(parent, neededBytes, maxBytes);
     await removeLeftovers(parent, (name) => name.startsWith(PREFIX), { warn });
     return await createPlaintextFolder(parent, PREFIX);
   } catch (cause) {

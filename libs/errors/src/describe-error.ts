@@ -12,7 +12,7 @@ export function describeError(error: unknown): string {
     currentError !== undefined && parts.length < 5;
     currentError = currentError instanceof Error ? currentError.cause : undefined
   ) {
-    const text = simplifyMessage(
+    const text = shortenOpenSslErrors(
       currentError instanceof Error ? currentError.message : JSON.stringify(currentError),
     );
     removeRepeatedCode(parts, text);
@@ -30,7 +30,7 @@ export function describeError(error: unknown): string {
  * Shortens OpenSSL errors (`40FD…:error:0A000410:SSL routines:function:reason:file:line:more`) to their
  * reason, which is the only useful part.
  */
-function simplifyMessage(message: string): string {
+function shortenOpenSslErrors(message: string): string {
   return (
     message
       .replace(

@@ -10,7 +10,7 @@ export { connectEtcd } from './client/connect-etcd.ts';
 export { type Alarm, type Member, type MemberHash, type MemberStatus } from './client/member-types.ts';
 export { type EtcdAuth, type EtcdConnection, type EtcdTls } from './client/connection-settings.ts';
 export { parseEndpoint } from './client/endpoint-address.ts';
-export { EndpointFilter, isEndpointPattern } from './client/endpoint-filter.ts';
+export { EndpointFilter, isValidEndpointPattern } from './client/endpoint-filter.ts';
 export { EtcdError } from './client/etcd-error.ts';
 export { readCertificateExpiry } from './client/tls-files.ts';
 export { type V2Data } from './client/http-get.ts';

@@ -4,7 +4,7 @@ import { type ApiServer } from './kube-apiserver-settings.ts';
 import { type EtcdStart } from './etcd-settings.ts';
 import { type HostFiles, resolveHostPath, existsOnHost } from './host-files.ts';
 import { type FoundHost, type HostMember, type HostTls, tlsFilesIfComplete } from './host-member.ts';
-import { isUnresolved } from './shell-commands.ts';
+import { hasUnresolvedExpansion } from './shell-commands.ts';
 
 /** etcd's own defaults. */
 const DEFAULTS = {
@@ -23,12 +23,12 @@ export async function describeMember(
   /** Returns a setting, unless it is empty or depends on a value that is only known at run time. */
   const readKnownSetting = (flag: string): string | undefined => {
     const value = start.settings.get(flag);
-    return value === undefined || value === '' || isUnresolved(value) ? undefined : value;
+    return value === undefined || value === '' || hasUnresolvedExpansion(value) ? undefined : value;
   };
   /** Like `readKnownSetting`, with a warning for a setting that a restore requires. */
   const readRequiredSetting = (flag: string): string | undefined => {
     const value = start.settings.get(flag);
-    if (value !== undefined && isUnresolved(value)) {
+    if (value !== undefined && hasUnresolvedExpansion(value)) {
       warnings.push(
         `${start.configuredIn} sets --${flag} to ${value}, whose value is only known when etcd runs.`,
       );
@@ -49,20 +49,22 @@ export async function describeMember(
   };
 
   // If the configuration file could not be read, etcd's defaults cannot be assumed.
-  const isKnown = !isSet('config-file') || isSet('name') || isSet('data-dir');
-  const name = readRequiredSetting('name') ?? (isSet('name') || !isKnown ? undefined : DEFAULTS.name);
+  const canAssumeDefaults = !isSet('config-file') || isSet('name') || isSet('data-dir');
+  const name =
+    readRequiredSetting('name') ?? (isSet('name') || !canAssumeDefaults ? undefined : DEFAULTS.name);
   const peers = readRequiredSetting('initial-advertise-peer-urls');
-  const peerUrls = isSet('initial-advertise-peer-urls') || !isKnown ? splitUrls(peers) : [DEFAULTS.peerUrl];
-  const ownFolder = isSet('data-dir') || name === undefined ? undefined : `${name}.etcd`;
-  const dataDir = resolveSettingPath('data-dir', readRequiredSetting('data-dir') ?? ownFolder);
-  const listen =
+  const peerUrls =
+    isSet('initial-advertise-peer-urls') || !canAssumeDefaults ? splitUrls(peers) : [DEFAULTS.peerUrl];
+  const defaultDataDir = isSet('data-dir') || name === undefined ? undefined : `${name}.etcd`;
+  const dataDir = resolveSettingPath('data-dir', readRequiredSetting('data-dir') ?? defaultDataDir);
+  const listenClientUrls =
     readKnownSetting('listen-client-urls') ?? (isSet('listen-client-urls') ? undefined : DEFAULTS.clientUrl);
-  const missingFiles: FoundHost['missing'][number][] = [];
-  if (name === undefined) missingFiles.push('name');
-  if (peerUrls.length === 0) missingFiles.push('peerUrls');
-  if (dataDir === undefined) missingFiles.push('dataDir');
+  const missingSettings: FoundHost['missing'][number][] = [];
+  if (name === undefined) missingSettings.push('name');
+  if (peerUrls.length === 0) missingSettings.push('peerUrls');
+  if (dataDir === undefined) missingSettings.push('dataDir');
   return {
-    missing: missingFiles,
+    missing: missingSettings,
     warnings,
     member: {
       kind: start.kind,
@@ -70,11 +72,11 @@ export async function describeMember(
       name,
       peerUrls,
       token: readKnownSetting('initial-cluster-token'),
-      clientUrls: listClientUrls(listen, readKnownSetting('advertise-client-urls')),
-      tls: await findUsableTls(files, [
+      clientUrls: listClientUrls(listenClientUrls, readKnownSetting('advertise-client-urls')),
+      tls: await findFirstExistingTlsFiles(files, [
         ...start.clientTls,
         ...(apiServer?.clientTls ?? []),
-        ...readMemberTls(start),
+        ...getServerCertificatePaths(start),
       ]),
       dataDir,
       walDir: resolveSettingPath('wal-dir', readKnownSetting('wal-dir')),
@@ -98,15 +100,17 @@ const PEER_FLAG =
 
 function listPeerFlags({ settings, onHost }: EtcdStart): string[] {
   return [...settings]
-    .filter(([flag, value]) => PEER_FLAG.test(flag) && value !== '' && !isUnresolved(value))
+    .filter(([flag, value]) => PEER_FLAG.test(flag) && value !== '' && !hasUnresolvedExpansion(value))
     .map(([flag, value]) => `--${flag}=${flag.endsWith('-file') ? (onHost(value) ?? value) : value}`);
 }
 
 /** Returns the member's server certificate. It is usually valid as a client certificate too. */
-function readMemberTls({ settings, onHost }: EtcdStart): HostTls[] {
+function getServerCertificatePaths({ settings, onHost }: EtcdStart): HostTls[] {
   const getSettingHostPath = (flag: string): string | undefined => {
     const value = settings.get(flag);
-    return value === undefined || isUnresolved(value) ? undefined : onHost(path.posix.normalize(value));
+    return value === undefined || hasUnresolvedExpansion(value)
+      ? undefined
+      : onHost(path.posix.normalize(value));
   };
   return tlsFilesIfComplete(
     getSettingHostPath('trusted-ca-file'),
@@ -140,7 +144,7 @@ function splitUrls(text: string | undefined): string[] {
   return (text ?? '')
     .split(',')
     .map((url) => url.trim())
-    .filter((url) => /^https?:\/\//.test(url) && !isUnresolved(url));
+    .filter((url) => /^https?:\/\//.test(url) && !hasUnresolvedExpansion(url));
 }
 
 /**
@@ -156,7 +160,10 @@ async function readDataOwner(files: HostFiles, dataDir: string): Promise<HostMem
 }
 
 /** Returns the first certificate whose files all exist. */
-async function findUsableTls(files: HostFiles, offered: readonly HostTls[]): Promise<HostTls | undefined> {
+async function findFirstExistingTlsFiles(
+  files: HostFiles,
+  offered: readonly HostTls[],
+): Promise<HostTls | undefined> {
   for (const tls of offered) {
     const fileExists = await Promise.all(
       [tls.caFile, tls.certFile, tls.keyFile].map((file) => existsOnHost(files, file)),

@@ -46,7 +46,7 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
   }
   if (etcdStarts.length === 0) etcdStarts = unusedStarts.filter(isWanted);
 
-  const start = chooseMemberStart(etcdStarts, givenHost.member);
+  const start = selectSingleMember(etcdStarts, givenHost.member);
   if (start === undefined) {
     // An unreadable file could be etcd's, so it would be wrong to report that there is no member.
     if (problems.length > 0) throw problems[0]!;
@@ -56,7 +56,7 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
     return { member: undefined, looked: searchedPaths, missing: [], warnings };
   }
   // The manifest of the API server may have been moved away together with etcd's.
-  const findApiServerBesideEtcd = async (): Promise<ApiServer | undefined> => {
+  const findApiServerInMemberManifests = async (): Promise<ApiServer | undefined> => {
     const manifests = await Promise.all(
       start.manifests.map((file) => runAndCollectHostError([], () => readManifest(files, file))),
     );
@@ -69,7 +69,7 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
   const describedMember = await describeMember(
     files,
     start,
-    start.apiServer ?? apiServer ?? (await findApiServerBesideEtcd()),
+    start.apiServer ?? apiServer ?? (await findApiServerInMemberManifests()),
   );
   return {
     ...describedMember,
@@ -103,7 +103,7 @@ async function scanHost(files: HostFiles): Promise<HostScan> {
   const folder =
     (await runAndCollectHostError(problems, () => findStaticPodFolder(files))) ?? '/etc/kubernetes/manifests';
   const manifests = await readManifestFolder(files, folder, problems);
-  const etcdPods = [
+  const activeEtcdStarts = [
     ...((await runAndCollectHostError(problems, () => findEtcdPods(files, manifests))) ?? []),
   ];
   const unusedStarts: EtcdStart[] = [];
@@ -115,17 +115,20 @@ async function scanHost(files: HostFiles): Promise<HostScan> {
       searchedPaths.push(settings.folder);
       return findEmbeddedEtcd(files, kind, settings, problems);
     });
-    if (start !== undefined) etcdPods.push(start);
+    if (start !== undefined) activeEtcdStarts.push(start);
   }
 
   const { services, apiServer } = await findEtcdServices(files, problems);
   searchedPaths.push(...UNIT_FOLDERS);
   for (const { start, isEnabled } of services) {
     const isUsed = isEnabled || (await hasMemberDataFolder(files, start));
-    (isUsed ? etcdPods : unusedStarts).push({ ...start, manifests: listEtcdClientManifests(manifests) });
+    (isUsed ? activeEtcdStarts : unusedStarts).push({
+      ...start,
+      manifests: listEtcdClientManifests(manifests),
+    });
   }
   return {
-    used: etcdPods,
+    used: activeEtcdStarts,
     unused: unusedStarts,
     apiServer: (await findApiServerPod(files, manifests, problems)) ?? apiServer,
     kubeletFolder: folder,
@@ -143,7 +146,7 @@ async function hasMemberDataFolder(files: HostFiles, { settings, onHost }: EtcdS
  * Selects the member to use. It never guesses between several, because restoring the wrong one would lose its
  * data.
  */
-function chooseMemberStart(
+function selectSingleMember(
   starts: readonly EtcdStart[],
   requestedName: string | undefined,
 ): EtcdStart | undefined {

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { runAndCollectHostError } from './errors.ts';
-import { readEffectiveSettings, readEtcdctlTls, type EtcdStart } from './etcd-settings.ts';
+import { readEffectiveSettings, getTlsPathsFromEtcdctlEnv, type EtcdStart } from './etcd-settings.ts';
 import { type HostFiles, resolveHostPath, listHostFolder } from './host-files.ts';
 import { type HostKind, type HostTls } from './host-member.ts';
 import { findEtcdCommand } from './find-etcd-command.ts';
@@ -24,7 +24,7 @@ export async function findEtcdPods(
   manifests: readonly Manifest[],
   kind?: HostKind,
 ): Promise<EtcdStart[]> {
-  const users = listEtcdClientManifests(manifests);
+  const etcdClientManifests = listEtcdClientManifests(manifests);
   const etcdStarts: EtcdStart[] = [];
   for (const { file, pods } of manifests) {
     for (const pod of pods) {
@@ -35,7 +35,7 @@ export async function findEtcdPods(
           ...start,
           kind: kind ?? detectHostKind(pod),
           configuredIn: file,
-          manifests: [...users.filter((each) => each !== file), file],
+          manifests: [...etcdClientManifests.filter((each) => each !== file), file],
         });
       }
     }
@@ -83,7 +83,7 @@ async function parseEtcdContainer(
     version: parseImageVersion(container.image),
     image: container.image,
     unit: undefined,
-    clientTls: [KUBEADM_CLIENT, ...readEtcdctlTls(container.variables, container.onHost)],
+    clientTls: [KUBEADM_CLIENT, ...getTlsPathsFromEtcdctlEnv(container.variables, container.onHost)],
   };
 }
 

@@ -1,14 +1,14 @@
 import path from 'node:path';
-import { type ApiServer, describeApiServer } from './kube-apiserver-settings.ts';
+import { type ApiServer, parseApiServerSettings } from './kube-apiserver-settings.ts';
 import { parseContainerRun } from './parse-docker-run.ts';
 import { runAndCollectHostError, type HostError } from './errors.ts';
 import { parseImageVersion } from './etcd-pods.ts';
-import { readEffectiveSettings, readEtcdctlTls, type EtcdStart } from './etcd-settings.ts';
+import { readEffectiveSettings, getTlsPathsFromEtcdctlEnv, type EtcdStart } from './etcd-settings.ts';
 import { readInstalledVersion } from './etcd-tools.ts';
 import { type HostFiles } from './host-files.ts';
 import { parseGoFlags, findCommand, findEtcdCommand } from './find-etcd-command.ts';
 import { resolveCommandLine } from './static-pods.ts';
-import { lookUpAccount, readService, type Service, type UnitFile, findUnits } from './systemd.ts';
+import { lookUpUidAndGid, readService, type Service, type UnitFile, findUnits } from './systemd.ts';
 
 interface EtcdService {
   readonly start: EtcdStart;
@@ -34,7 +34,7 @@ export async function findEtcdServices(files: HostFiles, problems: HostError[]):
       for (const words of service.commands) {
         const foundCommand = findCommand(/^kube-apiserver$/, words, service.variables);
         if (foundCommand !== undefined)
-          apiServer = describeApiServer([...parseGoFlags(foundCommand.args)], (file) => file);
+          apiServer = parseApiServerSettings([...parseGoFlags(foundCommand.args)], (file) => file);
       }
     });
   }
@@ -49,23 +49,23 @@ async function parseEtcdService(
   const command = service.commands
     .map((words) => findEtcdCommand(words, service.variables))
     .find((foundCommand) => foundCommand !== undefined);
-  if (command === undefined) return findContainerStart(files, unit, service);
+  if (command === undefined) return findContainerizedEtcd(files, unit, service);
   const toHostPath = (file: string): string => path.posix.resolve(service.folder, file);
   return {
     kind: 'systemd',
     configuredIn: unit.file,
     settings: await readEffectiveSettings(files, command, toHostPath),
     onHost: toHostPath,
-    runAs: await lookUpAccount(files, service.user, service.group),
+    runAs: await lookUpUidAndGid(files, service.user, service.group),
     version: (await readInstalledVersion(files, command.program)) ?? readImageTagVersion(service),
     manifests: [],
     unit: unit.name,
-    clientTls: readEtcdctlTls(service.variables, toHostPath),
+    clientTls: getTlsPathsFromEtcdctlEnv(service.variables, toHostPath),
   };
 }
 
 /** A unit may run etcd in the foreground with `docker run`. */
-async function findContainerStart(
+async function findContainerizedEtcd(
   files: HostFiles,
   unit: UnitFile,
   service: Service,
@@ -90,7 +90,7 @@ async function findContainerStart(
       version: parseImageVersion(image),
       manifests: [],
       unit: unit.name,
-      clientTls: readEtcdctlTls(variables, onHost),
+      clientTls: getTlsPathsFromEtcdctlEnv(variables, onHost),
     };
   }
   return undefined;

@@ -91,7 +91,7 @@ export function parseConfigFile(text: string, file: string): EtcdSettings {
 /**
  * Returns the client certificate in the `ETCDCTL_*` variables, which some installers set beside etcd's own.
  */
-export function readEtcdctlTls(variables: Variables, onHost: EtcdStart['onHost']): HostTls[] {
+export function getTlsPathsFromEtcdctlEnv(variables: Variables, onHost: EtcdStart['onHost']): HostTls[] {
   const getVariableHostPath = (name: string): string | undefined => {
     const file = variables.get(name);
     return file === undefined ? undefined : onHost(file);

@@ -93,16 +93,16 @@ async function listImageLayers(files: HostFiles): Promise<string[]> {
  * programs are run as root.
  */
 async function findMemberContainerRoots(files: HostFiles, dataDir: string): Promise<string[]> {
-  const database = await readFileIdentity(
+  const databaseFileIdentity = await readFileIdentity(
     resolveHostPath(files, path.posix.join(dataDir, 'member/snap/db')).here,
   );
-  if (database === undefined) return [];
+  if (databaseFileIdentity === undefined) return [];
   const seenRoots = new Set([await readFileIdentity(files.root), await readFileIdentity('/')]);
   const roots: string[] = [];
   for (const hostProcess of await listProcesses(files)) {
     if (
       (await readProcessName(hostProcess)) !== 'etcd' ||
-      !(await hasAnyFileOpen(hostProcess, new Set([database])))
+      !(await hasAnyFileOpen(hostProcess, new Set([databaseFileIdentity])))
     )
       continue;
     const root = path.join(hostProcess.folder, 'root');

@@ -66,8 +66,8 @@ function findCommandInScript(
   words: readonly string[],
   variables: Variables,
 ): StartedCommand | undefined {
-  const option = words.findIndex((word) => /^-\w*c$/.test(word));
-  const script = option < 0 ? undefined : words[option + 1];
+  const scriptFlagIndex = words.findIndex((word) => /^-\w*c$/.test(word));
+  const script = scriptFlagIndex < 0 ? undefined : words[scriptFlagIndex + 1];
   const scriptVariables = new Map(variables);
   for (const command of parseShellCommands(script ?? '', scriptVariables)) {
     const foundCommand = findCommand(programPattern, command, scriptVariables);

@@ -37,7 +37,7 @@ export function resolveHostPath({ root }: HostFiles, hostPath: string): HostPath
       resolvedParts.pop();
       continue;
     }
-    const target = linkTarget(path.join(root, ...resolvedParts, part));
+    const target = readSymlinkTarget(path.join(root, ...resolvedParts, part));
     if (target === undefined) {
       resolvedParts.push(part);
       continue;
@@ -58,7 +58,7 @@ function splitPath(text: string): string[] {
 /**
  * Synchronous, because thousands of calls for image layers take ten times as long through the thread pool.
  */
-function linkTarget(file: string): string | undefined {
+function readSymlinkTarget(file: string): string | undefined {
   try {
     return lstatSync(file, { throwIfNoEntry: false })?.isSymbolicLink() === true
       ? readlinkSync(file)

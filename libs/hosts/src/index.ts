@@ -14,8 +14,8 @@ export { readKubeconfig } from './kubeconfig.ts';
 export {
   findProcessesStartedFrom,
   describeProcessesStartedFrom,
-  describeProcessesUsing,
+  describeProcessesWithFilesOpen,
 } from './processes.ts';
 export { type Distribution, findSqliteProblem, SERVICES, readServerSettings } from './k3s-and-rke2.ts';
-export { isUnresolved } from './shell-commands.ts';
+export { hasUnresolvedExpansion } from './shell-commands.ts';
 export { findStaticPodFolder, readManifestFolder } from './static-pods.ts';

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { describeApiServer } from './kube-apiserver-settings.ts';
+import { parseApiServerSettings } from './kube-apiserver-settings.ts';
 import { runAndCollectHostError, HostError } from './errors.ts';
 import { findEtcdPods } from './etcd-pods.ts';
 import { type EtcdSettings, type EtcdStart, parseConfigFile } from './etcd-settings.ts';
@@ -57,15 +57,16 @@ export async function readServerSettings(
   const allFlags = [...(await readConfigFlags(files, config, malformed)), ...commandLineFlags];
   const folder =
     findLastFlag(allFlags, 'data-dir', 'd') ?? readVariable('DATA_DIR') ?? `/var/lib/rancher/${kind}`;
-  const apiServer = allFlags
+  const apiServerArgs = allFlags
     .filter(([name]) => name === 'kube-apiserver-arg')
     .map(([, value]) => value.replace(/^-*/, '--'));
   return {
     folder: path.posix.resolve('/', folder),
     datastore: findLastFlag(allFlags, 'datastore-endpoint') ?? readVariable('DATASTORE_ENDPOINT'),
     config,
-    apiServerReads: describeApiServer([...parseGoFlags(apiServer)], (file) => path.posix.normalize(file))
-      .reads,
+    apiServerReads: parseApiServerSettings([...parseGoFlags(apiServerArgs)], (file) =>
+      path.posix.normalize(file),
+    ).reads,
   };
 }
 
@@ -114,25 +115,25 @@ export async function findEmbeddedEtcd(
   { folder, datastore }: ServerSettings,
   problems: HostError[],
 ): Promise<EtcdStart | undefined> {
-  const server = `${folder}/server`;
-  const etcd = `${server}/db/etcd`;
-  if (!(await existsOnHost(files, server))) return undefined;
-  const otherDatastore = await findOtherDatastore(files, kind, { folder, datastore });
-  if (otherDatastore !== undefined) {
-    problems.push(otherDatastore);
+  const serverDir = `${folder}/server`;
+  const etcdDataDir = `${serverDir}/db/etcd`;
+  if (!(await existsOnHost(files, serverDir))) return undefined;
+  const datastoreError = await findNonEtcdDatastoreError(files, kind, { folder, datastore });
+  if (datastoreError !== undefined) {
+    problems.push(datastoreError);
     return undefined;
   }
   const manifests = await readManifestFolder(files, `${folder}/agent/pod-manifests`, problems);
   const pod = (await runAndCollectHostError(problems, () => findEtcdPods(files, manifests, kind)))?.[0];
-  const settings = new Map(await readEmbeddedEtcdSettings(files, `${etcd}/config`));
+  const settings = new Map(await readEmbeddedEtcdSettings(files, `${etcdDataDir}/config`));
   // The member name has a random suffix, and is stored in its own file.
-  const name = (await readHostText(files, `${etcd}/name`))?.trim();
+  const name = (await readHostText(files, `${etcdDataDir}/name`))?.trim();
   if (name !== undefined) settings.set('name', name);
-  const encryption = `${server}/cred/encryption-config.json`;
+  const encryptionConfigPath = `${serverDir}/cred/encryption-config.json`;
   return {
     kind,
-    configuredIn: `${etcd}/config`,
-    settings: new Map([['data-dir', etcd], ['config-file', `${etcd}/config`], ...settings]),
+    configuredIn: `${etcdDataDir}/config`,
+    settings: new Map([['data-dir', etcdDataDir], ['config-file', `${etcdDataDir}/config`], ...settings]),
     onHost: (file) => file,
     runAs: pod?.runAs,
     version: pod?.version,
@@ -140,14 +141,14 @@ export async function findEmbeddedEtcd(
     unit: SERVICES[kind],
     clientTls: [
       {
-        caFile: `${server}/tls/etcd/server-ca.crt`,
-        certFile: `${server}/tls/etcd/client.crt`,
-        keyFile: `${server}/tls/etcd/client.key`,
+        caFile: `${serverDir}/tls/etcd/server-ca.crt`,
+        certFile: `${serverDir}/tls/etcd/client.crt`,
+        keyFile: `${serverDir}/tls/etcd/client.key`,
       },
     ],
     apiServer: {
       etcdPrefix: undefined,
-      encryptionConfig: (await existsOnHost(files, encryption)) ? encryption : undefined,
+      encryptionConfig: (await existsOnHost(files, encryptionConfigPath)) ? encryptionConfigPath : undefined,
       etcdServers: [],
       clientTls: [],
       reads: [],
@@ -162,19 +163,19 @@ export async function findSqliteProblem(
 ): Promise<HostError | undefined> {
   const settings = await readServerSettings(files, kind);
   // An external datastore may be an etcd.
-  return settings.datastore === undefined ? findOtherDatastore(files, kind, settings) : undefined;
+  return settings.datastore === undefined ? findNonEtcdDatastoreError(files, kind, settings) : undefined;
 }
 
 /** k3s creates `db/etcd/name` with every datastore, so only `db/etcd/member` shows that etcd is in use. */
-async function findOtherDatastore(
+async function findNonEtcdDatastoreError(
   files: HostFiles,
   kind: Distribution,
   { folder, datastore }: Pick<ServerSettings, 'folder' | 'datastore'>,
 ): Promise<HostError | undefined> {
   if (await existsOnHost(files, `${folder}/server/db/etcd/member`)) return undefined;
   if (datastore !== undefined) return noEtcdError(kind, undefined);
-  const sqlite = `${folder}/server/db/state.db`;
-  return (await existsOnHost(files, sqlite)) ? noEtcdError(kind, sqlite) : undefined;
+  const sqlitePath = `${folder}/server/db/state.db`;
+  return (await existsOnHost(files, sqlitePath)) ? noEtcdError(kind, sqlitePath) : undefined;
 }
 
 /**
@@ -193,18 +194,18 @@ async function readEmbeddedEtcdSettings(files: HostFiles, file: string): Promise
     : new Map([['initial-advertise-peer-urls', peers.join(',')], ...settings]);
 }
 
-function noEtcdError(kind: Distribution, sqlite: string | undefined): HostError {
+function noEtcdError(kind: Distribution, sqlitePath: string | undefined): HostError {
   const name = { k3s: 'K3s', rke2: 'RKE2' }[kind];
-  const datastoreName = sqlite === undefined ? 'an external database' : `SQLite (${sqlite})`;
+  const datastoreName = sqlitePath === undefined ? 'an external database' : `SQLite (${sqlitePath})`;
   return new HostError(
     'host.no-etcd',
     `${name} on this host keeps its state in ${datastoreName}, not in etcd.`,
     {
       advice:
-        sqlite === undefined
+        sqlitePath === undefined
           ? 'Restore that database with its own tools.'
           : `etcd-kloset works only with etcd. ${kind === 'k3s' ? 'To move to etcd, restart the server once with --cluster-init. ' : ''}With SQLite, back up and restore that file and server/token while ${name} is stopped.`,
-      context: { path: sqlite },
+      context: { path: sqlitePath },
     },
   );
 }

@@ -1,7 +1,7 @@
 import { runAndCollectHostError, type HostError } from './errors.ts';
 import { type HostFiles, readHostText } from './host-files.ts';
 import { type HostMember, type HostTls, tlsFilesIfComplete } from './host-member.ts';
-import { isUnresolved } from './shell-commands.ts';
+import { hasUnresolvedExpansion } from './shell-commands.ts';
 import { parseGoFlags, findCommand } from './find-etcd-command.ts';
 import { type Manifest, resolveCommandLine } from './static-pods.ts';
 import { getField, asList, parseYaml, asString } from './yaml.ts';
@@ -38,13 +38,13 @@ export async function findApiServerPod(
     const configuredOptions = await runAndCollectHostError(problems, () =>
       readOpenshiftOptions(files, options, container.onHost),
     );
-    return describeApiServer([...options, ...(configuredOptions ?? [])], container.onHost);
+    return parseApiServerSettings([...options, ...(configuredOptions ?? [])], container.onHost);
   }
   return undefined;
 }
 
 /** Describes an API server from its flags. */
-export function describeApiServer(options: Options, onHost: OnHost): ApiServer {
+export function parseApiServerSettings(options: Options, onHost: OnHost): ApiServer {
   const lastValueByOption = new Map(options);
   const getOptionHostPath = (option: string): string | undefined => {
     const value = lastValueByOption.get(option);
@@ -52,7 +52,9 @@ export function describeApiServer(options: Options, onHost: OnHost): ApiServer {
   };
   const bindAddress = lastValueByOption.get('bind-address') ?? '0.0.0.0';
   const address =
-    ['0.0.0.0', '::'].includes(bindAddress) || isUnresolved(bindAddress) ? '127.0.0.1' : bindAddress;
+    ['0.0.0.0', '::'].includes(bindAddress) || hasUnresolvedExpansion(bindAddress)
+      ? '127.0.0.1'
+      : bindAddress;
   return {
     url: `https://${address.includes(':') ? `[${address}]` : address}:${lastValueByOption.get('secure-port') ?? 6443}`,
     etcdPrefix: lastValueByOption.get('etcd-prefix'),
@@ -64,7 +66,9 @@ export function describeApiServer(options: Options, onHost: OnHost): ApiServer {
       getOptionHostPath('etcd-keyfile'),
     ),
     reads: options.flatMap(([name, value]) =>
-      FILE_FLAG.test(name) && value.startsWith('/') && !isUnresolved(value) ? (onHost(value) ?? []) : [],
+      FILE_FLAG.test(name) && value.startsWith('/') && !hasUnresolvedExpansion(value)
+        ? (onHost(value) ?? [])
+        : [],
     ),
   };
 }

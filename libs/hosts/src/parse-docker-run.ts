@@ -14,9 +14,9 @@ const SWITCHES =
 export async function parseContainerRun(
   files: HostFiles,
   words: readonly string[],
-  outer: Variables,
+  hostVariables: Variables,
 ): Promise<Container | undefined> {
-  const args = [...(findCommand(ENGINES, words, outer)?.args ?? [])];
+  const args = [...(findCommand(ENGINES, words, hostVariables)?.args ?? [])];
   if (args[0] === 'container') args.shift();
   if (args.shift() !== 'run') return undefined;
   const options: (readonly [name: string, value: string])[] = [];
@@ -30,13 +30,14 @@ export async function parseContainerRun(
   const [image, ...command] = args;
   if (image === undefined) return undefined;
 
-  const lines: string[] = [];
+  const envFileLines: string[] = [];
   for (const file of getOptionValues('--env-file'))
-    lines.push(...((await readHostText(files, file)) ?? '').split('\n'));
+    envFileLines.push(...((await readHostText(files, file)) ?? '').split('\n'));
   const variables = new Map<string, string>();
-  for (const [name, value = outer.get(name)] of [...lines, ...getOptionValues('-e', '--env')].map(
-    splitNameAndValue,
-  )) {
+  for (const [name, value = hostVariables.get(name)] of [
+    ...envFileLines,
+    ...getOptionValues('-e', '--env'),
+  ].map(splitNameAndValue)) {
     if (value !== undefined) variables.set(name.trim(), value);
   }
   const mounts = [
@@ -48,7 +49,7 @@ export async function parseContainerRun(
     image,
     words: [...getOptionValues('--entrypoint').slice(-1), ...command],
     variables,
-    onHost: (file) => resolveMount(mounts, file),
+    onHost: (file) => containerPathToHostPath(mounts, file),
     runAs: parseUser(getOptionValues('-u', '--user').at(-1)),
   };
 }
@@ -73,7 +74,7 @@ function parseMount(text: string): string[] {
  * Translates a container path to a host path through the innermost mount. The location of a named volume is
  * unknown.
  */
-function resolveMount(mounts: readonly (readonly string[])[], file: string): string | undefined {
+function containerPathToHostPath(mounts: readonly (readonly string[])[], file: string): string | undefined {
   const [mount] = mounts
     .map(([source = '', target = '']) => ({ source, rest: path.posix.relative(target, file), target }))
     .filter(({ rest, target }) => target !== '' && file.startsWith('/') && !rest.startsWith('..'))

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { describeProcessesStartedFrom, describeProcessesUsing } from './processes.ts';
+import { describeProcessesStartedFrom, describeProcessesWithFilesOpen } from './processes.ts';
 
 let root: string;
 beforeEach(async () => {
@@ -27,12 +27,12 @@ it('the process scan finds the host processes that have a file open, under any p
   await writeFile(other, 'x');
   await play(9, ['etcd', '--name=b'], [other, path.join(root, 'gone')]);
   const missing = path.join(root, 'missing');
-  expect(await describeProcessesUsing({ root }, [missing, database])).toEqual(['etcd (process 7)']);
-  expect((await describeProcessesUsing({ root }, [database, other])).sort()).toEqual([
+  expect(await describeProcessesWithFilesOpen({ root }, [missing, database])).toEqual(['etcd (process 7)']);
+  expect((await describeProcessesWithFilesOpen({ root }, [database, other])).sort()).toEqual([
     'etcd (process 7)',
     'etcd (process 9)',
   ]);
-  expect(await describeProcessesUsing({ root }, [missing])).toEqual([]);
+  expect(await describeProcessesWithFilesOpen({ root }, [missing])).toEqual([]);
 });
 
 it("the process scan distinguishes a manifest's API server from that of another cluster on the same host", async () => {

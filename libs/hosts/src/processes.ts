@@ -34,7 +34,7 @@ export async function readProcessName({ folder }: HostProcess): Promise<string> 
  *
  * @returns a description of each process, for messages
  */
-export async function describeProcessesUsing(
+export async function describeProcessesWithFilesOpen(
   files: HostFiles,
   hostPaths: readonly string[],
 ): Promise<string[]> {
@@ -104,11 +104,11 @@ function formatProcess({ name, pid }: NamedProcess): string {
 
 async function findProcesses(
   files: HostFiles,
-  isOne: (process: HostProcess) => Promise<boolean>,
+  isMatch: (process: HostProcess) => Promise<boolean>,
 ): Promise<NamedProcess[]> {
   const matchingProcesses = await Promise.all(
     (await listProcesses(files)).map(async (each) =>
-      (await isOne(each)) ? [{ pid: each.pid, name: await readProcessName(each) }] : [],
+      (await isMatch(each)) ? [{ pid: each.pid, name: await readProcessName(each) }] : [],
     ),
   );
   return matchingProcesses.flat();

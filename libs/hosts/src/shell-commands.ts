@@ -2,7 +2,7 @@
 export type Variables = ReadonlyMap<string, string>;
 
 /** Whether a text contains a value that is only known at run time, such as `$(hostname)` or `${UNKNOWN}`. */
-export function isUnresolved(text: string): boolean {
+export function hasUnresolvedExpansion(text: string): boolean {
   return /\$[({\w]/.test(text);
 }
 
@@ -36,11 +36,11 @@ export function* parseShellCommands(
       word = (word ?? '') + script.slice(offset + 1, end);
       offset = end + 1;
     } else if (char === '"') {
-      const quotedPart = readQuoted(script, offset + 1, variables);
+      const quotedPart = readDoubleQuotedString(script, offset + 1, variables);
       word = (word ?? '') + quotedPart.text;
       offset = quotedPart.end;
     } else if (char === '$' || char === '`') {
-      const value = readVariable(script, offset, variables);
+      const value = readShellExpansion(script, offset, variables);
       word = (word ?? '') + value.text;
       offset = value.end;
     } else if (char === '#' && word === undefined) {
@@ -79,7 +79,11 @@ function applyAssignments(words: readonly string[], variables: Map<string, strin
   for (const pair of pairs) variables.set(pair![1]!, pair![2]!);
 }
 
-function readQuoted(script: string, from: number, variables: Variables): { text: string; end: number } {
+function readDoubleQuotedString(
+  script: string,
+  from: number,
+  variables: Variables,
+): { text: string; end: number } {
   let text = '';
   let offset = from;
   while (offset < script.length && script[offset] !== '"') {
@@ -90,7 +94,7 @@ function readQuoted(script: string, from: number, variables: Variables): { text:
         text += /["$`\\]/.test(nextCharacter) ? nextCharacter : char + nextCharacter;
       offset += 2;
     } else if (char === '$' || char === '`') {
-      const value = readVariable(script, offset, variables);
+      const value = readShellExpansion(script, offset, variables);
       text += value.text;
       offset = value.end;
     } else {
@@ -101,7 +105,11 @@ function readQuoted(script: string, from: number, variables: Variables): { text:
   return { text, end: offset + 1 };
 }
 
-function readVariable(script: string, from: number, variables: Variables): { text: string; end: number } {
+function readShellExpansion(
+  script: string,
+  from: number,
+  variables: Variables,
+): { text: string; end: number } {
   if (script[from] === '`') {
     const end = findCharOrEnd(script, from + 1, '`') + 1;
     return { text: `$(${script.slice(from + 1, end - 1)})`, end };

@@ -108,8 +108,8 @@ function parseContainer(pod: unknown, container: unknown): Container {
  * run it.
  */
 export function resolveCommandLine({ words, image }: Container, program: string): readonly string[] {
-  const isBare = words.length === 0 || words[0]!.startsWith('-');
-  return isBare && new RegExp(`(^|/)${program}([:@]|$)`).test(image) ? [program, ...words] : words;
+  const hasNoProgramName = words.length === 0 || words[0]!.startsWith('-');
+  return hasNoProgramName && new RegExp(`(^|/)${program}([:@]|$)`).test(image) ? [program, ...words] : words;
 }
 
 /** Returns the variables that have a literal value. Those with `valueFrom` are only known at run time. */

@@ -24,7 +24,7 @@ export interface UnitFile {
 }
 
 /** Finds the service units whose name or text matches a pattern. */
-export async function findUnits(files: HostFiles, words: RegExp): Promise<UnitFile[]> {
+export async function findUnits(files: HostFiles, pattern: RegExp): Promise<UnitFile[]> {
   const enabledUnitNames = await listEnabledUnits(files);
   const units = new Map<string, UnitFile>();
   const seenUnits = new Set<string>();
@@ -35,12 +35,12 @@ export async function findUnits(files: HostFiles, words: RegExp): Promise<UnitFi
       seenUnits.add(entry);
       const file = path.posix.join(folder, entry);
       const text = await readHostText(files, file);
-      if (text === undefined || !(words.test(text) || words.test(entry))) continue;
+      if (text === undefined || !(pattern.test(text) || pattern.test(entry))) continue;
       // An alias is a link to the unit, so the target's name is used.
       const { onHost } = resolveHostPath(files, file);
       const unitFileName = path.posix.basename(onHost);
       for (const name of entry.includes('@.')
-        ? enabledUnitNames.filter(isInstanceOf(entry))
+        ? enabledUnitNames.filter(createTemplateInstanceMatcher(entry))
         : [unitFileName]) {
         if (units.has(name)) continue;
         const texts = [text, ...(await readDropIns(files, name))];
@@ -61,7 +61,7 @@ async function listEnabledUnits(files: HostFiles): Promise<string[]> {
   return names;
 }
 
-function isInstanceOf(template: string): (name: string) => boolean {
+function createTemplateInstanceMatcher(template: string): (name: string) => boolean {
   const [prefix] = template.split('@');
   return (name) => name.startsWith(`${prefix!}@`) && !name.includes('@.');
 }
@@ -162,10 +162,10 @@ function parseAssignment(word: string): [string, string][] {
  * split into words. The prefix `@` makes the second word the process name, and `:` turns expansion off.
  */
 function parseExecStart(text: string, variables: Variables): string[] {
-  const [, signs, command] = /^([-@:+!|]*)([^]*)$/.exec(text)!;
+  const [, prefixes, command] = /^([-@:+!|]*)([^]*)$/.exec(text)!;
   const words = splitWords(command!);
-  if (signs!.includes('@')) words.splice(1, 1);
-  if (signs!.includes(':')) return words;
+  if (prefixes!.includes('@')) words.splice(1, 1);
+  if (prefixes!.includes(':')) return words;
   return words.flatMap((word) => {
     const variableName = /^\$(\w+)$/.exec(word)?.[1];
     if (variableName !== undefined) return splitWords(variables.get(variableName) ?? '');
@@ -180,9 +180,9 @@ function parseExecStart(text: string, variables: Variables): string[] {
 /** Returns a function that expands systemd's specifiers, such as `%H`, for this unit. */
 async function createSpecifierExpander(files: HostFiles, unit: string): Promise<(text: string) => string> {
   const [, fullName, prefix, instance] = /^(([^@]*)(?:@(.*))?)\.service$/.exec(unit) ?? [];
-  const machine = (await readHostText(files, '/etc/machine-id'))?.trim();
+  const machineId = (await readHostText(files, '/etc/machine-id'))?.trim();
   // If the host's file system is mounted below `/`, this process's hostname may differ from the host's.
-  const name = files.root === '/' ? hostname() : (await readHostText(files, '/etc/hostname'))?.trim();
+  const hostName = files.root === '/' ? hostname() : (await readHostText(files, '/etc/hostname'))?.trim();
   const values: Readonly<Record<string, string | undefined>> = {
     '%': '%',
     n: unit,
@@ -191,10 +191,10 @@ async function createSpecifierExpander(files: HostFiles, unit: string): Promise<
     P: prefix,
     i: instance ?? '',
     I: instance?.replaceAll('-', '/') ?? '',
-    H: name,
-    q: name,
-    l: name?.split('.')[0],
-    m: machine,
+    H: hostName,
+    q: hostName,
+    l: hostName?.split('.')[0],
+    m: machineId,
     h: '/root',
     E: '/etc',
     S: '/var/lib',
@@ -207,7 +207,7 @@ async function createSpecifierExpander(files: HostFiles, unit: string): Promise<
 }
 
 /** Looks up the uid and gid of a user on the host. A named group replaces the user's primary group. */
-export async function lookUpAccount(
+export async function lookUpUidAndGid(
   files: HostFiles,
   user: string | undefined,
   group: string | undefined,
@@ -275,9 +275,12 @@ function splitWords(text: string): string[] {
 function unquote(text: string): string {
   return text.replace(
     /\\([^])|"((?:\\[^]|[^"\\])*)"?|'((?:\\[^]|[^'\\])*)'?/g,
-    (_, escaped?: string, double?: string, singleQuoted?: string) =>
+    (_, escaped?: string, doubleQuoted?: string, singleQuoted?: string) =>
       escaped ??
-      (double ?? singleQuoted ?? '').replace(/\\([^])/g, (_match, char: string) => ESCAPES[char] ?? char),
+      (doubleQuoted ?? singleQuoted ?? '').replace(
+        /\\([^])/g,
+        (_match, char: string) => ESCAPES[char] ?? char,
+      ),
   );
 }
 

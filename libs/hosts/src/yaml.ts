@@ -5,12 +5,12 @@ import { HostError } from './errors.ts';
  * Parses the documents of a YAML or JSON file. A repeated key has its last value, as in the kubelet and etcd.
  */
 export function parseYaml(text: string, file: string): unknown[] {
-  return convertDocuments(text, file, (document) => document.toJS() as unknown);
+  return parseAndConvertDocuments(text, file, (document) => document.toJS() as unknown);
 }
 
 /** Returns the top-level entries of the first document in their order, including repeated keys. */
 export function parseYamlEntries(text: string, file: string): [string, unknown][] {
-  const [entries = []] = convertDocuments(text, file, (document) =>
+  const [entries = []] = parseAndConvertDocuments(text, file, (document) =>
     (isMap(document.contents) ? document.contents.items : []).flatMap(({ key, value }) => {
       const plainValue: unknown = isNode(value) ? value.toJS(document) : value;
       // A merge key stands for the entries of one map or of a list of maps.
@@ -25,7 +25,7 @@ export function parseYamlEntries(text: string, file: string): [string, unknown][
   return entries;
 }
 
-function convertDocuments<T>(text: string, file: string, convert: (document: Document) => T): T[] {
+function parseAndConvertDocuments<T>(text: string, file: string, convert: (document: Document) => T): T[] {
   const lineCounter = new LineCounter();
   // Kubernetes and etcd read YAML 1.1 with merge keys.
   const options = { lineCounter, prettyErrors: false, merge: true, uniqueKeys: false };

@@ -76,24 +76,29 @@ export class HttpClient {
   async send(url: URL, request: HttpRequest): Promise<IncomingMessage> {
     request.signal?.throwIfAborted();
     const proxy = findProxy(url, this.#environment);
-    const failure = new AbortController();
+    const timeoutController = new AbortController();
     const signal =
-      request.signal === undefined ? failure.signal : AbortSignal.any([request.signal, failure.signal]);
+      request.signal === undefined
+        ? timeoutController.signal
+        : AbortSignal.any([request.signal, timeoutController.signal]);
     // Failures are attributed to the proxy until it has opened a tunnel or, for plain HTTP, has accepted the connection.
-    let isPeerProxy = proxy !== undefined;
+    let isWaitingForProxy = proxy !== undefined;
     const outgoingRequest = this.#createRequest(
       url,
       proxy,
       { ...request, signal },
-      () => (isPeerProxy = false),
+      () => (isWaitingForProxy = false),
     );
     const { connectMs = 10_000, idleMs } = this.#options;
-    const connectTimer = setTimeout(() => failure.abort(timeoutError('connect', connectMs)), connectMs);
+    const connectTimer = setTimeout(
+      () => timeoutController.abort(timeoutError('connect', connectMs)),
+      connectMs,
+    );
     onceConnected(outgoingRequest, () => {
-      isPeerProxy = false;
+      isWaitingForProxy = false;
       clearTimeout(connectTimer);
     });
-    outgoingRequest.once('timeout', () => failure.abort(timeoutError('answer', idleMs!)));
+    outgoingRequest.once('timeout', () => timeoutController.abort(timeoutError('answer', idleMs!)));
     try {
       const response = await sendAndAwaitResponse(outgoingRequest, request.body, signal);
       if (proxy === undefined || url.protocol === 'https:' || response.statusCode !== 407) return response;
@@ -104,7 +109,7 @@ export class HttpClient {
       // Remove Node's advice to use `--use-system-ca` from the message, because the system's CAs are already trusted.
       if (error instanceof Error && error.message.includes('--use-system-ca'))
         error.message = error.message.replace(/;.*/s, '');
-      throw isPeerProxy && !(error instanceof HttpError) ? proxyUnreachableError(proxy!, error) : error;
+      throw isWaitingForProxy && !(error instanceof HttpError) ? proxyUnreachableError(proxy!, error) : error;
     } finally {
       clearTimeout(connectTimer);
     }

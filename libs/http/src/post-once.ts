@@ -3,7 +3,7 @@ import { HttpClient } from './http-client.ts';
 import { HttpError } from './http-error.ts';
 import { type Environment, findProxy } from './proxy-settings.ts';
 import {
-  assertPublicHost,
+  assertNotPrivateIpLiteral,
   assertPublicIfResolvable,
   createPublicAddressLookup,
   type Resolve,
@@ -55,7 +55,7 @@ const TEXT_LENGTH = 1000;
 export async function postOnce(url: URL, options: PostOptions): Promise<PostedAnswer> {
   const limits: Omit<PostLimits, 'answerMs'> & Partial<PostLimits> = { ...LIMITS, ...options.limits };
   const { body, headers, allowPrivate, resolve, ca, environment = process.env } = options;
-  if (!allowPrivate) assertPublicHost(url.hostname);
+  if (!allowPrivate) assertNotPrivateIpLiteral(url.hostname);
   options.signal?.throwIfAborted();
   if (!allowPrivate && findProxy(url, environment) !== undefined)
     await assertPublicIfResolvable(url.hostname, limits.connectMs, resolve);
@@ -78,7 +78,7 @@ export async function postOnce(url: URL, options: PostOptions): Promise<PostedAn
   try {
     const response = await client.send(url, { method: 'POST', headers, body, signal });
     clearTimeout(answerTimer);
-    const text = await readBeginning(response, limits.answerBytes);
+    const text = await readBodyExcerpt(response, limits.answerBytes);
     return { status: response.statusCode!, headers: response.headers, text };
   } catch (error) {
     const isConnectTimeout = !signal.aborted && (error as Error).name === 'TimeoutError';
@@ -90,7 +90,7 @@ export async function postOnce(url: URL, options: PostOptions): Promise<PostedAn
   }
 }
 
-async function readBeginning(response: IncomingMessage, maxBytes: number): Promise<string> {
+async function readBodyExcerpt(response: IncomingMessage, maxBytes: number): Promise<string> {
   let text = '';
   let bytes = 0;
   try {

@@ -23,17 +23,22 @@ const NEVER_PROXIED = ['localhost', '127.0.0.0/8', '::1', '169.254.0.0/16', 'fe8
  * @throws HttpError `http.bad-proxy`
  */
 export function findProxy(target: URL, environment: Environment): Proxy | undefined {
-  const setting = readVariable(environment, target.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY');
+  const setting = readLowerOrUpperCaseVariable(
+    environment,
+    target.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY',
+  );
   if (setting === undefined) return undefined;
-  const exceptions =
-    readVariable(environment, 'NO_PROXY')
+  const noProxyEntries =
+    readLowerOrUpperCaseVariable(environment, 'NO_PROXY')
       ?.value.toLowerCase()
       .split(/[\s,]+/) ?? [];
-  const isExcepted = [...NEVER_PROXIED, ...exceptions].some((entry) => matchesNoProxyEntry(target, entry));
-  return isExcepted ? undefined : parseProxy(setting.variable, setting.value);
+  const bypassesProxy = [...NEVER_PROXIED, ...noProxyEntries].some((entry) =>
+    matchesNoProxyEntry(target, entry),
+  );
+  return bypassesProxy ? undefined : parseProxy(setting.variable, setting.value);
 }
 
-function readVariable(
+function readLowerOrUpperCaseVariable(
   environment: Environment,
   name: string,
 ): { variable: string; value: string } | undefined {
@@ -73,14 +78,14 @@ function matchesNoProxyEntry(target: URL, entry: string): boolean {
   const host = getBareHostname(target).replace(/\.$/, '');
   const [, name = entry, port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(entry) ?? [];
   if (port !== undefined && Number(port) !== getEffectivePort(target)) return false;
-  const addresses = parseAddresses(name.replace(/[[\]]/g, ''));
+  const addresses = parseNoProxyIpRange(name.replace(/[[\]]/g, ''));
   if (addresses !== undefined) return isIP(host) !== 0 && addresses.check(host, getAddressFamily(host));
   const domain = name.replace(/^\*?\.|\.$/g, '');
   return isIP(host) === 0 && domain !== '' && (host === domain || host.endsWith(`.${domain}`));
 }
 
 /** Returns undefined if the entry does not begin with an IP address. */
-function parseAddresses(entry: string): BlockList | undefined {
+function parseNoProxyIpRange(entry: string): BlockList | undefined {
   const [, firstAddress = '', separator, remainingText = ''] = /^([^/-]*)([/-])?(.*)$/.exec(entry) ?? [];
   if (isIP(firstAddress) === 0 || (separator === '-' && isIP(remainingText) === 0)) return undefined;
   const addresses = new BlockList();

@@ -10,7 +10,7 @@ export type Resolve = (hostname: string) => Promise<readonly LookupAddress[]>;
 const resolveBySystem: Resolve = (hostname) => systemLookup(hostname, { all: true });
 
 /** Throws if the host of a URL is a private IP address. Host names are checked later, by the lookup. */
-export function assertPublicHost(host: string): void {
+export function assertNotPrivateIpLiteral(host: string): void {
   const bareHost = host.replace(/^\[(.*)\]$/s, '$1');
   if (isIP(bareHost) !== 0 && !isPublicAddress(bareHost)) throw forbiddenAddressError(bareHost, bareHost);
 }
@@ -53,8 +53,8 @@ export async function resolveAllowedAddresses(
 
 /**
  * Throws if the name resolves to a private address. This is for requests through a proxy, which resolves the name
- * itself. Many networks with a mandatory proxy
- * resolve only their internal names, so a name that does not resolve in time is left to the proxy.
+ * itself. Many networks with a mandatory proxy resolve only their internal names, so a name that does not resolve in
+ * time is left to the proxy.
  */
 export async function assertPublicIfResolvable(
   hostname: string,

@@ -63,7 +63,7 @@ export function readCaFile({ setting, file }: CaFile): readonly string[] {
   if (cachedFile?.bytes.equals(bytes) === true) return cachedFile.certificates;
   const blocks = findPemCertificates(decodeText(bytes) ?? bytes.toString('latin1'));
   try {
-    const certificates = (blocks.length > 0 ? blocks : [bytes]).flatMap(parseCertificate);
+    const certificates = (blocks.length > 0 ? blocks : [bytes]).flatMap(validateAndConvertToPem);
     parsedFiles.set(file, { bytes, certificates });
     return certificates;
   } catch {
@@ -71,7 +71,7 @@ export function readCaFile({ setting, file }: CaFile): readonly string[] {
   }
 }
 
-function parseCertificate(certificate: string | Buffer): string[] {
+function validateAndConvertToPem(certificate: string | Buffer): string[] {
   if (typeof certificate === 'string' && readBuiltInCertificates().has(certificate)) return [certificate];
   const normalizedPem = new X509Certificate(certificate).toString();
   return typeof certificate === 'string' ? [certificate] : findPemCertificates(normalizedPem);

@@ -3,7 +3,7 @@ import { shellCommand } from '@etcd-kloset/snapshot-io';
 import {
   type RestorePointChoice,
   restorePointArguments,
-  buildStoreDescriptionArguments,
+  buildStoreAndKeyArguments,
   type StoreDescription,
 } from '@etcd-kloset/restore';
 import { formatKey } from './keys/key-text.ts';
@@ -33,7 +33,7 @@ export function buildInspectCommands(
   { key, prefix, namespace, before, reference = id, ...restorePoint }: InspectTarget,
 ): InspectCommands {
   const formatCommand = (...words: readonly string[]): string => shellCommand(['etcd-kloset', ...words]);
-  const sourceArguments = [...buildStoreDescriptionArguments(store), '--cluster', cluster];
+  const sourceArguments = [...buildStoreAndKeyArguments(store), '--cluster', cluster];
   const namespaceArguments = namespace === undefined ? [] : ['-n', namespace];
   const pointArguments = restorePointArguments(restorePoint);
   const prefixArguments = prefix === undefined || prefix.length === 0 ? [] : [formatKeyArgument(prefix)];

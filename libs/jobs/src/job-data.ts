@@ -88,8 +88,8 @@ export function validateReceivedJobData<Kind extends QueueKind>(kind: Kind, data
   const knownData = structuredClone(data);
   for (const issue of issues) {
     if (issue.code !== 'unrecognized_keys') continue;
-    const owner = issue.path.reduce((at, key) => (at as Record<PropertyKey, unknown>)[key], knownData);
-    for (const key of issue.keys) Reflect.deleteProperty(owner as object, key);
+    const parentObject = issue.path.reduce((at, key) => (at as Record<PropertyKey, unknown>)[key], knownData);
+    for (const key of issue.keys) Reflect.deleteProperty(parentObject as object, key);
   }
   return checkJobData(kind, knownData);
 }

@@ -31,20 +31,20 @@ export { ByteReader, ByteWriter } from './format/byte-reader-writer.ts';
 export {
   compress,
   decompress,
-  prependPlainBytesToFrame,
+  prependUncompressedBytesToFrame,
   releaseBuffer,
-  splitPlainBytesFromFrame,
+  splitUncompressedBytesFromFrame,
 } from './format/compress.ts';
 export {
   chunkName,
   clusterPrefix,
   CLUSTERS_PREFIX,
   clusterConfigObjectName,
-  epochName,
+  epochAnnouncementName,
   EPOCHS_PREFIX,
   changeLogObjectName,
-  getIdHour,
-  isJoinedId,
+  getIdHourPrefix,
+  isMergedObjectId,
   getSegmentId,
   generateIdBetween,
   isBackdatedId,
@@ -52,9 +52,9 @@ export {
   markerName,
   newBackdatedId,
   newTimestampedId,
-  noteName,
+  damageNoteName,
   parseObjectName,
-  snapshotName,
+  snapshotRecordName,
   timestampPrefix,
   STORE_FILE,
   tableName,
@@ -98,22 +98,22 @@ export {
   checkChunkFitsMemory,
 } from './objects/chunk-object.ts';
 export {
-  decryptForOwner,
-  decryptForWriters,
-  encryptForOwner,
-  encryptForWriters,
+  decryptOwnerOnlyAttachment,
+  decryptEtcdCredentials,
+  encryptOwnerOnlyAttachment,
+  encryptEtcdCredentials,
 } from './objects/encrypt-cluster-secrets.ts';
 export { type PlainRecord, parseSnapshotRecord, encryptRecord } from './objects/snapshot-record.ts';
 export {
   type PruneWaitOptions,
-  listAfterCommit,
+  listObjectsAfterCommit,
   type ListAfterCommitOptions,
   listReusableObjects,
   protectFromPrune,
 } from './pending-deletion/concurrent-prune.ts';
 export {
-  acknowledge,
-  buildNewClusterConfirmation,
+  storeAcknowledgements,
+  buildNewClusterConfirmationToken,
   readAcknowledgements,
 } from './cluster/acknowledgements.ts';
 export {
@@ -121,7 +121,11 @@ export {
   updateMonitoringRecord,
   writeMonitoringRecord,
 } from './cluster/monitoring-records.ts';
-export { type HarmfulRule, findHarmfulRules, requireHarmlessRules } from './store/harmful-lifecycle-rules.ts';
+export {
+  type HarmfulRule,
+  findHarmfulRules,
+  requireNoFatalLifecycleRules,
+} from './store/harmful-lifecycle-rules.ts';
 export {
   listClusterIds,
   resolveClusterName,
@@ -139,18 +143,18 @@ export {
   clusterById,
   clusterByName,
   type ClusterListing,
-  getByDigest,
+  readAndVerifyDigest,
   listClusterObjects,
   decryptRecordMap,
   MAX_RECORD_BYTES,
   readChunk,
   readSummaryAndEpoch,
-  readPlainRecord,
+  readRecordWithoutDecrypting,
   readSnapshot,
   readSummary,
   readTable,
   RECORD_BYTES,
-  requireDigest,
+  requireMatchingDigest,
   withDigest,
   type EncryptedObject,
   encryptTable,
@@ -158,7 +162,7 @@ export {
   withoutCacheOrOlderVersions,
   decryptRecordSummary,
 } from './cluster/cluster-folder.ts';
-export { arrivedAfterEpochEnd, detectLateArrival } from './keys/late-writes-with-retired-keys.ts';
+export { arrivedAfterEpochEnd, classifyRetiredKeyWrite } from './keys/late-writes-with-retired-keys.ts';
 export { readEpochStartTimes } from './key-management/epoch-announcements.ts';
 export {
   requireCurrentEpoch,
@@ -171,7 +175,7 @@ export {
   type Segment,
   type StoredSegment,
   hashOfRow,
-  openSegment,
+  decodeAndVerifySegment,
   putSegment,
   putRetraction,
 } from './change-log/segment.ts';
@@ -179,13 +183,13 @@ export {
   type ListedSegment,
   listHeaderIndexes,
   listSegmentObjects,
-  listSegmentsBehindRollUps,
+  listSegmentsReplacedByRollUps,
 } from './change-log/list-change-log.ts';
 export { isIndexId } from './format/change-log-names.ts';
-export { selectCurrentIndexes } from './change-log/header-index.ts';
+export { withoutSupersededIndexes } from './change-log/header-index.ts';
 export { indexAllPeriods } from './change-log/update-header-indexes.ts';
 export { SegmentWriter } from './change-log/segment-writer.ts';
-export { chooseConfirmedPoint, LEASE_LOOKBACK_MS } from './readers/confirm-restore-point.ts';
+export { chooseAndConfirmRestorePoint, LEASE_LOOKBACK_MS } from './readers/confirm-restore-point.ts';
 export { withReadMemo, withRestoreMemo } from './readers/reader-handles.ts';
 export { findHighestRevision } from './change-log/highest-revision.ts';
 export { readHeadersByObject, readSegmentHeaders } from './change-log/segment-headers.ts';
@@ -193,7 +197,7 @@ export {
   listClustersWithChangeLog,
   listSegments,
   readEncryptedSegment,
-  wouldBeIgnored,
+  wouldBeIgnoredForRevokedKey,
   listSegmentsInObject,
 } from './change-log/segment-objects.ts';
 export {
@@ -202,13 +206,13 @@ export {
   type SegmentDescription,
 } from './change-log/segment-schema.ts';
 export {
-  changeLogNeededSince,
+  findChangeLogRetentionStart,
   readSegmentOutlines,
   type SegmentOutline,
   SKEW_MS,
 } from './change-log/segment-header-summaries.ts';
 export { createReplayPlanner, planReplay, type ReplayPlan } from './change-log/replay-plan.ts';
-export { findHoles, formatRevisionSpan, getSnapshotSpan } from './change-log/change-log-holes.ts';
+export { findHoles, formatRevisionSpan, getSnapshotRevisionSpan } from './change-log/change-log-holes.ts';
 export {
   type Checkpoint,
   type Checkpoints,
@@ -219,24 +223,24 @@ export {
 } from './change-log/checkpoints.ts';
 export {
   CLOCK_MARGIN_MS,
-  compareByObservation,
+  compareByObservationTime,
   findEndCheckpoint,
   type HistoryPiece,
-  isObservation,
+  recordsEtcdHistory,
   isSegment,
   getLastRevision,
   getLastWriteTime,
   listCheckpoints,
   getObservationTimeMs,
-  writtenByMs,
+  getWriteTimeUpperBoundMs,
 } from './change-log/history-evidence.ts';
 export { readNewestSegments } from './change-log/newest-segments.ts';
 export { type SkippedObject } from './change-log/segment-headers.ts';
-export { readCheckpoints, readRowChecksums } from './change-log/row-checksums.ts';
+export { readCheckpoints, readFirstRowChecksums } from './change-log/row-checksums.ts';
 export {
-  readSegmentsAfter,
+  readSegmentsAfterSnapshot,
   readTimelines,
-  readHistory,
+  readTimelinesAndAllSegments,
   type StoredHistory,
   type Timeline,
 } from './change-log/timelines.ts';
@@ -246,11 +250,11 @@ export {
   keepLastPerInterval,
   type WriteTime,
 } from './change-log/write-times.ts';
-export { readSegment, readSegmentRows, readRowsOfSegments } from './change-log/segment-rows.ts';
-export { renewFolderFiles, renewRootCopyIfDue, removeKeyFiles } from './open/root-file-copies.ts';
+export { readSegment, readSegmentChunk, readChunksOfSegments } from './change-log/segment-rows.ts';
+export { renewRootCopyAndIdleFlags, renewRootCopyIfDue, removeKeyFiles } from './open/root-file-copies.ts';
 export { findNewestSnapshot } from './snapshots/find-newest-snapshot.ts';
 export { hasHostFiles } from './snapshots/host-files.ts';
-export { cacheKeyList, readKeyList, readKeySection } from './snapshots/key-list-cache.ts';
+export { cacheKeyList, readCachedKeyList, readChunkIndexSection } from './snapshots/key-list-cache.ts';
 export { type DatedSnapshot, sortByCreation, chooseLatestSnapshot } from './snapshots/latest.ts';
 export { countDeletedNewerBackups } from './readers/deleted-backups.ts';
 export { type Loss, describeLoss } from './damage/snapshot-losses.ts';
@@ -260,19 +264,19 @@ export {
   putMarker,
   putReport,
   readMarker,
-  readMarkers,
+  readValidMarkers,
   requireIntactMarker,
 } from './markers/markers.ts';
-export { hasOlderVersions, isSnapshotDamaged, listMissingObjects } from './snapshots/missing-objects.ts';
+export { allHaveOlderVersions, isSnapshotDamaged, listMissingObjects } from './snapshots/missing-objects.ts';
 export { readDamagedDigests, putDamageNote } from './damage/damage-notes.ts';
 export {
   type StoredKeyFile,
   openCredentialFile,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
   readCredentialRing,
   readKeyFiles,
   readOwnerSecrets,
-  requireSameStore,
+  requireKeyBelongsToStore,
 } from './key-management/open-keys.ts';
 export {
   createStoreWithSameKeys,
@@ -282,32 +286,32 @@ export {
   type OpenStoreOptions,
 } from './open/open-store.ts';
 export {
-  getObject,
+  readUnverifiedObject,
   listWithinMemoryLimit,
   putObject,
   readObject,
   requireMemoryForNames,
 } from './store/read-object.ts';
-export { suggestClusters, requireCluster } from './cluster/require-cluster.ts';
+export { buildUnknownClusterAdvice, requireKnownClusterName } from './cluster/require-cluster.ts';
 export {
   findSnapshot,
   readForgottenIds,
-  findLatestIntact,
+  findLatestEligibleSnapshot,
   findLatestSnapshot,
   type LatestOfCluster,
   type ListedSnapshot,
   listSnapshots,
   type ResolvedSnapshot,
-  resolveSnapshot,
+  readSnapshotWithRepairs,
   selectClusters,
   type UnreadableSnapshot,
 } from './snapshots/snapshots.ts';
 export {
-  isLost,
+  isMissingOrCorrupt,
   applyReplacementsToMap,
-  applyReplacementsToNeeds,
+  applyReplacementsToNeededObjects,
   readUnverifiedReplacements,
-  readReplacements,
+  readActiveReplacements,
   type Replacement,
   findStillLostChunks,
 } from './damage/replaced-object-markers.ts';
@@ -317,7 +321,7 @@ export { type CheckReport, readLastCheckReport, readCheckReport } from './check/
 export { checkStore, resolveClusterFolder } from './check/check-store.ts';
 export { type CheckProblem, type CheckReads, type CheckResult } from './check/check-types.ts';
 export { isObjectError, KlosetStoreError, type StoreErrorCode, ignoreObjectError } from './errors.ts';
-export { checkRecipient, isPostQuantum } from './keys/age.ts';
+export { requireValidRecipient, isPostQuantum } from './keys/age.ts';
 export {
   encodeCredential,
   parseCredential,
@@ -342,7 +346,7 @@ export {
   parseKeyFileLabel,
   type NamedKeyFile,
   decryptMasterKeys,
-  openKeyFiles,
+  unlockNewestMasterKeys,
   type OwnerSecrets,
   encryptMasterKeys,
 } from './keys/key-file.ts';
@@ -358,7 +362,7 @@ export { addEpoch, createMasterBundle, type MasterBundle, createOwnerRing } from
 export { parseRemovalMarkerName, withoutRemovedKeyFiles } from './keys/key-removal-marker.ts';
 export {
   generateIdentity,
-  provideSecretFile,
+  registerInMemorySecret,
   readIdentityFile,
   readPassphraseFile,
   readSecretFile,
@@ -373,12 +377,12 @@ export {
   type CountedNames,
   requireLockSupport,
   requireRequestedLocksEnforced,
-  surveyLocks,
+  summarizeObjectLocks,
   testLockEnforcement,
 } from './locks/object-locks.ts';
 export { KEEP_CHANGE_LOG_MS } from './prune/prune-change-log.ts';
 export { type PrunedCluster } from './prune/prune-run.ts';
-export { deferMarkersIfFull } from './markers/deferred-markers.ts';
+export { withMarkersBufferedIfFull } from './markers/deferred-markers.ts';
 export { prune } from './prune/prune.ts';
 export { type DeferredDeletions } from './prune/object-deleter.ts';
 export { planRepair } from './repair/plan-repair.ts';
@@ -402,14 +406,14 @@ export { keepsNothing, validateRetentionRules, type RetentionRules } from './ret
 export {
   EXTRA_BASE_FULL_EVERY_MS,
   EXTRA_BASE_LABELS,
-  findReplayLimit,
-  isExtraBase,
-  measureReplay,
+  computeMaxReplayCost,
+  isExtraBaseSnapshot,
+  estimateReplayCost,
   MIN_REPLAY_LIMIT_BYTES,
 } from './change-log/replay-limit.ts';
 export { type RetentionAnomaly } from './retention/anomalies.ts';
 export {
-  collectActivity,
+  collectActivityCounts,
   DEFAULT_MASS_DELETION_THRESHOLDS,
   findMassDeletions,
   isRoutinelyDeletedKind,

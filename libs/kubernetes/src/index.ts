@@ -9,22 +9,22 @@ export { createDecryptor, type ValueDecryptor } from './encrypted/value-decrypto
 export { type Json, type JsonObject, parseJson, toJson } from './json.ts';
 export { KubernetesError } from './kubernetes-error.ts';
 export { rankForApply } from './objects/apply-order.ts';
-export { describeExternalState } from './objects/external-state-warnings.ts';
-export { findRecreator } from './objects/automatically-recreated-objects.ts';
+export { findExternalStateAdvice } from './objects/external-state-warnings.ts';
+export { findRecreatingComponent } from './objects/automatically-recreated-objects.ts';
 export {
-  findFreeVolumeCommand,
+  extractReleaseVolumeCommand,
   type Recreatable,
   toManifest,
   type ManifestOptions,
   TOO_LARGE_REMARK,
 } from './objects/manifest.ts';
-export { isSecret, maskSecrets } from './objects/mask-secrets.ts';
+export { typeHasSecretFields, maskSecrets } from './objects/mask-secrets.ts';
 export { buildNodeCommands } from './objects/node-label-and-taint-commands.ts';
 export { isNoisyResource, withoutManagedFields, withoutNoise } from './objects/noisy-fields.ts';
 export { type KnownTypes } from './objects/served-version.ts';
 export { resolveObjectName } from './keys/resolve-object-name.ts';
 export { type ObjectKey, parseObjectKey } from './keys/parse-object-key.ts';
-export { parseCustomResource, type Resource } from './keys/resources.ts';
+export { parseResourceFromCrd, type Resource } from './keys/resources.ts';
 export type {
   EtcdAccess,
   FillVolumeTask,

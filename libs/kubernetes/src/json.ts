@@ -64,11 +64,11 @@ export function toJson(json: Json, indent = 0): string {
   return formatJson(json, ' '.repeat(indent), '\n');
 }
 
-function formatJson(json: Json, indent: string, line: string): string {
+function formatJson(json: Json, indent: string, linePrefix: string): string {
   if (typeof json === 'bigint') return String(json);
   if (typeof json !== 'object' || json === null) return JSON.stringify(json);
   const isList = Array.isArray(json);
-  const childIndent = line + indent;
+  const childIndent = linePrefix + indent;
   const items = isList
     ? (json as readonly Json[]).map((item) => formatJson(item, indent, childIndent))
     : Object.entries(json).map(
@@ -79,5 +79,5 @@ function formatJson(json: Json, indent: string, line: string): string {
   if (items.length === 0) return `${open}${close}`;
   return indent === ''
     ? `${open}${items.join(',')}${close}`
-    : `${open}${childIndent}${items.join(`,${childIndent}`)}${line}${close}`;
+    : `${open}${childIndent}${items.join(`,${childIndent}`)}${linePrefix}${close}`;
 }

@@ -39,7 +39,7 @@ function formatItems(list: readonly Json[], indent: string): string {
 
 function formatScalar(value: Json, indent: string): string {
   if (typeof value === 'string')
-    return fitsLiteralBlock(value) ? formatBlock(value, `${indent}  `) : formatString(value);
+    return fitsLiteralBlock(value) ? formatLiteralBlock(value, `${indent}  `) : formatString(value);
   if (typeof value === 'object' && value !== null) return Array.isArray(value) ? '[]' : '{}';
   return String(value);
 }
@@ -91,9 +91,9 @@ function fitsLiteralBlock(text: string): boolean {
 
 const INVISIBLE_CHARACTERS = /[^\P{Cc}\n\t]|[\p{Cf}\p{Cs}\u2028\u2029\ufffe\uffff]/u;
 
-function formatBlock(text: string, indent: string): string {
+function formatLiteralBlock(text: string, indent: string): string {
   const trailingNewlines = /\n*$/.exec(text)![0].length;
-  const mark = ['|-', '|'][trailingNewlines] ?? '|+';
+  const blockHeader = ['|-', '|'][trailingNewlines] ?? '|+';
   const lines = (trailingNewlines === 0 ? text : text.slice(0, -1)).split('\n');
-  return [mark, ...lines.map((line) => (line === '' ? '' : indent + line))].join('\n');
+  return [blockHeader, ...lines.map((line) => (line === '' ? '' : indent + line))].join('\n');
 }

@@ -16,7 +16,7 @@ import path from 'node:path';
  * Opens a new temporary file that only this process can access. The file is unlinked immediately, so it
  * disappears however the process ends. The caller closes the descriptor.
  */
-export function openPrivateFile(folder: string): number {
+export function openAnonymousTempFile(folder: string): number {
   const privateFolder = mkdtempSync(path.join(folder, 'etcd-kloset-'));
   const file = path.join(privateFolder, 'spool');
   let fd: number | undefined;
@@ -35,7 +35,7 @@ export function openPrivateFile(folder: string): number {
  * Returns the total size of the private files that are open in any thread of this process. They have no name,
  * so neither `du` nor the kubelet counts them. It works only on Linux, and returns 0 elsewhere.
  */
-export function measurePrivateFiles(): number {
+export function sumAnonymousTempFileBytes(): number {
   const sizes = new Map<number, number>();
   for (const link of listOpenDescriptors()) {
     try {

@@ -44,7 +44,7 @@ export function* hashKVInSteps(
   compactRevisions: readonly number[],
   knownPositions?: PositionSet,
 ): Steps<number[]> {
-  const newestPositions = knownPositions ?? (yield* findNewestLiveRows(rows, revision));
+  const newestLivePositions = knownPositions ?? (yield* findNewestLiveRows(rows, revision));
   const crcs = compactRevisions.map(() => SEED);
   let position = 0;
   for (const batch of rows.batches()) {
@@ -57,7 +57,7 @@ export function* hashKVInSteps(
       for (let compactionIndex = 0; compactionIndex < crcs.length; compactionIndex++) {
         const compactRevision = compactRevisions[compactionIndex]!;
         if (mainRevision <= compactRevision) {
-          if (newestPositions.count > 0 && !newestPositions.has(position)) continue;
+          if (newestLivePositions.count > 0 && !newestLivePositions.has(position)) continue;
           if (mainRevision === compactRevision && u32[u32Offset + FLAGS]! & FLAG_TOMBSTONE) continue;
         }
         crcs[compactionIndex] = combineCrc32c(

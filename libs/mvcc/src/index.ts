@@ -24,6 +24,11 @@ export {
   writeRevisionKey,
 } from './revision.ts';
 export { type KeyDifferences, LiveKeys } from './live-keys.ts';
-export { openPrivateFile, measurePrivateFiles, readFully, writeFully } from './anonymous-temp-file.ts';
+export {
+  openAnonymousTempFile,
+  sumAnonymousTempFileBytes,
+  readFully,
+  writeFully,
+} from './anonymous-temp-file.ts';
 export * from './row-metadata.ts';
 export { StatusHash } from './status-hash.ts';

@@ -59,8 +59,8 @@ export class LiveKeys {
   }
 
   /** Counts the live keys in each group. */
-  countByGroup(groups: number): Float64Array {
-    const counts = new Float64Array(groups);
+  countByGroup(groupCount: number): Float64Array {
+    const counts = new Float64Array(groupCount);
     for (const group of this.aliveGroups()) counts[group]!++;
     return counts;
   }

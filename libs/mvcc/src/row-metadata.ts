@@ -127,7 +127,7 @@ export class RowLog {
   /** Appends a row. The caller must fill its columns, at `index` in `batch`, before the next call. */
   append(): { batch: RowBatch; index: number } {
     if (this.#isReadOnly) throwReadOnly();
-    if (this.#tailCount === BLOCK_ROWS) this.#flush();
+    if (this.#tailCount === BLOCK_ROWS) this.#storeFullTailBlock();
     const index = this.#tailCount++;
     this.#count++;
     return { batch: this.#tail, index };
@@ -148,7 +148,7 @@ export class RowLog {
       const block = Math.floor(row / BLOCK_ROWS);
       const rowInBlock = row - block * BLOCK_ROWS;
       const rowsToRead = Math.min(start + count - row, BLOCK_ROWS - rowInBlock);
-      this.#copy(block, rowInBlock, rowsToRead, output, writeOffset);
+      this.#copyRowsFromBlock(block, rowInBlock, rowsToRead, output, writeOffset);
       row += rowsToRead;
       writeOffset += rowsToRead * ROW_BYTES;
     }
@@ -160,7 +160,7 @@ export class RowLog {
     this.#blocks = [];
   }
 
-  #flush(): void {
+  #storeFullTailBlock(): void {
     const block = this.#count / BLOCK_ROWS - 1;
     if (this.#blocks.length < this.#memoryBlocks) {
       this.#blocks.push(this.#tail);
@@ -173,7 +173,13 @@ export class RowLog {
     this.#tailCount = 0;
   }
 
-  #copy(block: number, inBlock: number, count: number, output: Uint8Array, offset: number): void {
+  #copyRowsFromBlock(
+    block: number,
+    inBlock: number,
+    count: number,
+    output: Uint8Array,
+    offset: number,
+  ): void {
     const startOffset = inBlock * ROW_BYTES;
     const size = count * ROW_BYTES;
     const cachedBlock =

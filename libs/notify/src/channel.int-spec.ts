@@ -5,7 +5,11 @@ import { type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { verifyWebhook } from '@etcd-kloset/jobs';
-import { type ConfigurationInput, configurationFrom, findChannelSettings } from '@etcd-kloset/platform';
+import {
+  type ConfigurationInput,
+  buildConfigurationFromObject,
+  requireChannelSettings,
+} from '@etcd-kloset/platform';
 import { type Certificates, makeCertificates, temporaryFolder } from '@etcd-kloset/testing';
 import { SMTPServer, type SMTPServerOptions } from 'smtp-server';
 import { Channel } from './channel.ts';
@@ -39,11 +43,11 @@ function file(name: string, content: string): string {
 }
 
 function open(webhook: Omit<NonNullable<ConfigurationInput['webhooks']>[number], 'name'>): Channel {
-  const config = configurationFrom({
+  const config = buildConfigurationFromObject({
     api: { publicUrl: 'https://backups.example.net/' },
     webhooks: [{ name: 'hook', allowPrivate: true, ...webhook }],
   });
-  return new Channel(findChannelSettings(config, 'hook'));
+  return new Channel(requireChannelSettings(config, 'hook'));
 }
 
 describe('a notification over HTTP', () => {

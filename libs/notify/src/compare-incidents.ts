@@ -6,7 +6,7 @@ import {
   type Problem,
   PROBLEM_KINDS,
   type ProblemList,
-  selectProblems,
+  filterProblemsByCluster,
   SEVERITIES,
   type Severity,
 } from '@etcd-kloset/catalog';
@@ -37,7 +37,7 @@ export function selectChannelProblems(
 ): readonly Problem[] {
   const problems = list.problems.filter(({ id }) => id !== `channel.failing///${name}`);
   if (selects === undefined) return problems;
-  return selectProblems(
+  return filterProblemsByCluster(
     { problems },
     (cluster) => labels.has(cluster) && selects(labels.get(cluster)!),
     true,
@@ -48,11 +48,11 @@ export function selectChannelProblems(
 export function listCurrentIncidents(situation: Situation, channel: ChannelSettings): NotifiedIncident[] {
   return listIncidents({ problems: selectChannelProblems(situation, channel) })
     .filter((incident) => isSubscribed(channel, incident))
-    .map((incident) => describeIncident(incident, situation, channel));
+    .map((incident) => buildIncidentNotification(incident, situation, channel));
 }
 
 /** Lists the changes to send. Resolutions come first, so that the end of an old occurrence cannot close a new one. */
-export function compareIncidents(
+export function listIncidentChangesToSend(
   situation: Situation,
   channel: ChannelSettings,
   notifiedIncidents: readonly NotifiedIncident[],
@@ -62,12 +62,12 @@ export function compareIncidents(
   const currentOccurrences = new Set(currentIncidents.map(getOccurrenceKey));
   const openOccurrences = new Set(situation.list.problems.map(({ id, since }) => `${id} ${since}`));
   // While the labels of a cluster cannot be read, it may still belong to the channel.
-  const mayStillConcern = (incident: NotifiedIncident): boolean =>
+  const mayStillBelongToChannel = (incident: NotifiedIncident): boolean =>
     channel.selects !== undefined &&
     openOccurrences.has(getOccurrenceKey(incident)) &&
     incident.data.clusters.some((cluster) => !situation.labels.has(cluster));
   const resolvedIncidents = notifiedIncidents.filter(
-    (each) => !currentOccurrences.has(getOccurrenceKey(each)) && !mayStillConcern(each),
+    (each) => !currentOccurrences.has(getOccurrenceKey(each)) && !mayStillBelongToChannel(each),
   );
   const notifiedByOccurrence = new Map(
     notifiedIncidents.map((incident) => [getOccurrenceKey(incident), incident]),
@@ -75,10 +75,10 @@ export function compareIncidents(
   const openedIncidents = currentIncidents.flatMap((incident) => {
     const notifiedIncident = notifiedByOccurrence.get(getOccurrenceKey(incident));
     if (notifiedIncident === undefined) return [incident];
-    const isNews =
+    const needsResend =
       notifiedIncident.isUnconfirmed === true ||
       rankSeverity(incident.data.severity) < rankSeverity(notifiedIncident.data.severity);
-    return isNews ? [{ ...incident, dedupKey: notifiedIncident.dedupKey }] : [];
+    return needsResend ? [{ ...incident, dedupKey: notifiedIncident.dedupKey }] : [];
   });
   return [
     ...resolvedIncidents.map((incident) => ({ incident, isResolution: true })),
@@ -105,7 +105,7 @@ function isSubscribed(
   );
 }
 
-function describeIncident(
+function buildIncidentNotification(
   { problem, consequences, severity, clusters }: Incident,
   { findStoreAddress = (store) => store }: Situation,
   { source }: ChannelSettings,

@@ -1,4 +1,4 @@
-import { formatList, isFailure } from '@etcd-kloset/catalog';
+import { formatTruncatedList, isOngoingCriticalProblem } from '@etcd-kloset/catalog';
 import { printable } from '@etcd-kloset/errors';
 import { type ChannelSettings } from './channel-settings.ts';
 import { selectChannelProblems, type Situation } from './compare-incidents.ts';
@@ -9,17 +9,19 @@ import { selectChannelProblems, type Situation } from './compare-incidents.ts';
  * @returns undefined while their health is unknown. No ping is sent then, so the external monitor alerts if the health
  *   stays unknown.
  */
-export function describeHeartbeat(
+export function buildHeartbeatPing(
   situation: Situation,
   channel: ChannelSettings,
 ): { readonly kind: 'success' | 'fail'; readonly text: string } | undefined {
   const { list, labels } = situation;
   const problems = selectChannelProblems(situation, channel);
-  const failures = problems.filter(isFailure);
+  const failures = problems.filter(isOngoingCriticalProblem);
   const failureIds = new Set<string | undefined>(failures.map(({ id }) => id));
   const lines = failures
     .filter(({ causedBy }) => !failureIds.has(causedBy))
-    .map(({ clusters, cause }) => (clusters.length === 0 ? cause : `${formatList(clusters)}: ${cause}`));
+    .map(({ clusters, cause }) =>
+      clusters.length === 0 ? cause : `${formatTruncatedList(clusters)}: ${cause}`,
+    );
   if (lines.length > 0) return { kind: 'fail', text: printable(lines.join('\n')) };
   const coveredClusters = new Set(
     [...labels].flatMap(([name, clusterLabels]) => (channel.selects?.(clusterLabels) === false ? [] : name)),

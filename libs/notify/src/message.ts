@@ -1,4 +1,9 @@
-import { describeRecoveryCommand, formatList, PROBLEM_CODES, PROBLEM_KINDS } from '@etcd-kloset/catalog';
+import {
+  formatRecoveryInstructions,
+  formatTruncatedList,
+  PROBLEM_CODES,
+  PROBLEM_KINDS,
+} from '@etcd-kloset/catalog';
 import { formatTime, printable } from '@etcd-kloset/errors';
 import { type CloudEvent, type EventData, summarizeEvent } from '@etcd-kloset/jobs/webhooks';
 
@@ -41,14 +46,14 @@ function listIncidentDetails(
   isResolution: boolean,
 ): (string | undefined)[] {
   const clustersLine =
-    clusters.length > 1 ? truncate(`Clusters: ${formatList(clusters, 20)}.`, 600) : undefined;
+    clusters.length > 1 ? truncate(`Clusters: ${formatTruncatedList(clusters, 20)}.`, 600) : undefined;
   if (isResolution)
     return [`The problem began at ${formatTime(since)}, and is no longer open.`, clustersLine];
   return [
     truncate(cause, MAX_CAUSE),
     consequences.length === 0 ? undefined : `Consequences: ${consequences.join('; ')}.`,
     remedy,
-    command && describeRecoveryCommand(command),
+    command && formatRecoveryInstructions(command),
     clustersLine,
   ];
 }

@@ -12,8 +12,8 @@ import { isKlosetError } from '@etcd-kloset/errors';
 import { createLimiter } from '@etcd-kloset/timing';
 import { Channel } from './channel.ts';
 import { type ChannelSettings } from './channel-settings.ts';
-import { type Change, compareIncidents, type Situation } from './compare-incidents.ts';
-import { describeHeartbeat } from './heartbeat.ts';
+import { type Change, listIncidentChangesToSend, type Situation } from './compare-incidents.ts';
+import { buildHeartbeatPing } from './heartbeat.ts';
 import { type ChannelState, type NotifierState, type NotifierStateStore } from './state.ts';
 
 export interface Round extends Situation {
@@ -64,11 +64,11 @@ export class Notifier {
       state = { list, revision, channels: channelStates };
       return runSerially(() => this.#store.save(state));
     };
-    await saveState(computeFingerprint(loadedState?.list) !== computeFingerprint(list));
+    await saveState(computeProblemListFingerprint(loadedState?.list) !== computeProblemListFingerprint(list));
     const results = await Promise.all(
       channels.map((settings) =>
         settings.format === 'heartbeat'
-          ? this.#ping(round, settings)
+          ? this.#sendHeartbeatIfDue(round, settings)
           : this.#deliverChanges(
               round,
               settings,
@@ -89,7 +89,7 @@ export class Notifier {
     save: (state: ChannelState, isChanged: boolean) => Promise<void>,
   ): Promise<boolean> {
     const now = Date.parse(round.list.time);
-    const changes = compareIncidents(round, settings, told);
+    const changes = listIncidentChangesToSend(round, settings, told);
     if (retry !== undefined && Date.parse(retry.at) > now) return changes.length === 0;
     const channel = new Channel(settings);
     const startedAt = performance.now();
@@ -100,7 +100,10 @@ export class Notifier {
       const incidents = batch.map(({ incident }) => incident);
       const keys = new Set(incidents.map(({ dedupKey }) => dedupKey));
       const otherIncidents = told.filter(({ dedupKey }) => !keys.has(dedupKey));
-      const failure = await this.#attempt(settings, channel.sendIncidents(incidents, isResolution));
+      const failure = await this.#awaitAndReportDelivery(
+        settings,
+        channel.sendIncidents(incidents, isResolution),
+      );
       if (failure === undefined) {
         told = isResolution ? otherIncidents : [...otherIncidents, ...incidents];
         retry = undefined;
@@ -108,27 +111,33 @@ export class Notifier {
         continue;
       }
       // PagerDuty may have opened the alert although its answer was lost, and it ignores the resolution of an unknown one.
-      const mayBeOpen = !isResolution && settings.format === 'pagerduty';
-      if (mayBeOpen)
+      const mayHaveOpenedAlert = !isResolution && settings.format === 'pagerduty';
+      if (mayHaveOpenedAlert)
         told = [...otherIncidents, ...incidents.map((incident) => ({ ...incident, isUnconfirmed: true }))];
-      await save({ told, retry: planRetry(failure.error, retry, now) }, mayBeOpen && retry === undefined);
+      await save(
+        { told, retry: planRetry(failure.error, retry, now) },
+        mayHaveOpenedAlert && retry === undefined,
+      );
       return false;
     }
     return true;
   }
 
-  async #ping(round: Round, settings: ChannelSettings): Promise<boolean> {
+  async #sendHeartbeatIfDue(round: Round, settings: ChannelSettings): Promise<boolean> {
     const { name, every: intervalMs = HEARTBEAT_EVERY_MS } = settings;
-    const ping = describeHeartbeat(round, settings);
+    const ping = buildHeartbeatPing(round, settings);
     const roundTimeMs = Date.parse(round.list.time);
     const lastPing = this.#lastPings.get(name);
     if (ping === undefined || (lastPing?.kind === ping.kind && roundTimeMs - lastPing.at < intervalMs))
       return true;
     this.#lastPings.set(name, { kind: ping.kind, at: roundTimeMs });
-    return (await this.#attempt(settings, new Channel(settings).ping(ping.kind, ping.text))) === undefined;
+    return (
+      (await this.#awaitAndReportDelivery(settings, new Channel(settings).ping(ping.kind, ping.text))) ===
+      undefined
+    );
   }
 
-  async #attempt(
+  async #awaitAndReportDelivery(
     { name }: ChannelSettings,
     pendingSend: Promise<void>,
   ): Promise<{ readonly error: unknown } | undefined> {
@@ -148,7 +157,7 @@ export function countUndelivered(
   state: NotifierState,
 ): number {
   if (channel.format === 'heartbeat') return 0;
-  return compareIncidents(situation, channel, findChannelState(state, channel.name).told).length;
+  return listIncidentChangesToSend(situation, channel, findChannelState(state, channel.name).told).length;
 }
 
 function findChannelState({ channels }: NotifierState, name: string): ChannelState {
@@ -159,12 +168,12 @@ function findChannelState({ channels }: NotifierState, name: string): ChannelSta
  * Serializes the id, start and end of each problem. These parts must be saved when they change, because they cannot be
  * recomputed.
  */
-function computeFingerprint(list: ProblemList | undefined): string {
+function computeProblemListFingerprint(list: ProblemList | undefined): string {
   return JSON.stringify(list?.problems.map(({ id, since, endedAt }) => [id, since, endedAt]) ?? []);
 }
 
-function planRetry(error: unknown, before: ChannelState['retry'], now: number): ChannelState['retry'] {
-  const failures = (before?.failures ?? 0) + 1;
+function planRetry(error: unknown, previousRetry: ChannelState['retry'], now: number): ChannelState['retry'] {
+  const failures = (previousRetry?.failures ?? 0) + 1;
   const retryAfterMs = isKlosetError(error) ? error.context['retryAfterMs'] : undefined;
   const backOffMs = Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** (failures - 1));
   const waitMs = Math.max(backOffMs, typeof retryAfterMs === 'number' ? retryAfterMs : 0);

@@ -27,11 +27,8 @@ export function buildSlackMessage({ title, details, link }: Message): object {
 }
 
 function escapeForSlack(text: string): string {
-  const escapeSpecialCharacters = text
-    .replaceAll('&', '&amp;')
-    .replaceAll('<', '&lt;')
-    .replaceAll('>', '&gt;');
-  return truncate(escapeSpecialCharacters, SLACK_SECTION_LENGTH).replace(/&[a-z]*…$/, '…');
+  const escapedText = text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
+  return truncate(escapedText, SLACK_SECTION_LENGTH).replace(/&[a-z]*…$/, '…');
 }
 
 /** An Adaptive Card for a Teams workflow. Unlike a `TextBlock`, a `TextRun` is not interpreted as Markdown. */

@@ -10,7 +10,7 @@ export { createSecretPathRedactor, type FileNames } from './auth/redact-secret-p
 export {
   type ClusterDefinition,
   type ClusterSchedule,
-  haveDifferentTargets,
+  haveDifferentBackupTargets,
   PROOF_SCOPES,
   TARGET_UID,
 } from './config/cluster-definition.ts';
@@ -42,8 +42,8 @@ export {
 } from './config/credentials-schema.ts';
 export { configurationJsonSchema } from './config/json-schema.ts';
 export { rebuildOnChange } from './config/live-configuration.ts';
-export { getEffectiveRpoSeconds, findScheduleWarning } from './config/schedule-warning.ts';
-export { configurationFrom, loadConfiguration } from './config/load-configuration.ts';
+export { getEffectiveRpoSeconds, findScheduleMissesRpoWarning } from './config/schedule-warning.ts';
+export { buildConfigurationFromObject, loadConfiguration } from './config/load-configuration.ts';
 export { combineGroupPermissions } from './auth/combine-group-permissions.ts';
 export { listRoles, type Principal, type Role, ROLES } from './config/principal.ts';
 export { readSecretSync } from './config/source/variables.ts';
@@ -54,7 +54,7 @@ export { createHealthRegistry, type HealthReport } from './health/health-registr
 export { startOpsServer, toListenOptions } from './health/ops-server.ts';
 export { createLogger, type Logger, createNestLogger, withLogFields } from './logs/logger.ts';
 export {
-  findChannelSettings,
+  requireChannelSettings,
   listChannelSettings,
   readWebhookSecrets,
 } from './notifications/channel-settings.ts';
@@ -62,8 +62,8 @@ export { type ClusterRegistry, type Expected, type RegisteredCluster } from './r
 export { resolveAttachments, resolveConnection } from './registry/resolve-connection.ts';
 export {
   parseDefinitionKeys,
-  isOrderSigned,
-  newDefinitionKeys,
+  isOrderSignedAndUnexpired,
+  generateDefinitionKeyPair,
   signOrder,
 } from './registry/definition-signing-keys.ts';
 export { mergeCredentials } from './registry/merge-credentials.ts';
@@ -107,7 +107,7 @@ export {
 export {
   isStoreOutage,
   resolveOutageDeadline,
-  outageError,
+  makeOutageRetryableUntil,
   type StoreOutageCode,
 } from './workers/store-outage.ts';
 export {

@@ -8,7 +8,7 @@ export { PROGRAM_BYTES, RESERVED_BYTES } from './host-folders.ts';
 export { isConnectionSettingsError } from './host/check-member.ts';
 export { findRestoreToolOnHost } from './host/choose-tools.ts';
 export { disarmRestoredAlarms } from './host/disarm-restored-alarms.ts';
-export { compareMembers } from './host/etcd-check.ts';
+export { checkVotersHealthAndHashes } from './host/etcd-check.ts';
 export { describeOperator } from './host/host-lock.ts';
 export { createHostOperations } from './host/host-operations.ts';
 export { isSameMember } from './host/members.ts';

@@ -86,15 +86,14 @@ export function createRecoveryPlan(
 const FORMAT = '1';
 /**
  * The format of a plan whose revision was chosen with `--revision` or `--time`. It is separate, because releases that
- * know only format 1 would restore the snapshot's last revision
- * instead.
+ * know only format 1 would restore the snapshot's last revision instead.
  */
-const EARLIER_REVISION = '2';
+const CHOSEN_REVISION_FORMAT = '2';
 
 /** Formats the plan as a text file with a checksum, because operators copy, mail or retype it. */
 export function serializePlan(plan: RecoveryPlan): string {
   const fields = {
-    format: plan.isEarlier ? EARLIER_REVISION : FORMAT,
+    format: plan.isEarlier ? CHOSEN_REVISION_FORMAT : FORMAT,
     'made-at': plan.madeAt,
     'made-on': plan.madeOn,
     store: plan.store,
@@ -116,16 +115,16 @@ export function serializePlan(plan: RecoveryPlan): string {
 }
 
 /**
- * @param store if given, the id of the store that the plan must be for
+ * @param expectedStoreId if given, the id of the store that the plan must be for
  * @throws RecoverError `recover.bad-plan`, `recover.other-plan`
  */
-export async function readPlan(file: string, store?: string): Promise<RecoveryPlan> {
+export async function readPlan(file: string, expectedStoreId?: string): Promise<RecoveryPlan> {
   const bytes = await readFile(file);
   const plan = parsePlan(new TextDecoder(detectEncoding(bytes)).decode(bytes), file);
-  if (store !== undefined && plan.store !== store) {
+  if (expectedStoreId !== undefined && plan.store !== expectedStoreId) {
     throw new RecoverError(
       'recover.other-plan',
-      `${file} is for the store ${plan.store}, but the given store is ${store}`,
+      `${file} is for the store ${plan.store}, but the given store is ${expectedStoreId}`,
       {
         advice: 'Use the same store as on the first host.',
       },
@@ -152,7 +151,7 @@ export function parsePlan(text: string, file: string): RecoveryPlan {
     return value;
   };
   const format = requireField('format');
-  if (format !== FORMAT && format !== EARLIER_REVISION) {
+  if (format !== FORMAT && format !== CHOSEN_REVISION_FORMAT) {
     throw badPlanError(file, `it has the format ${format}, which this version of ${PROGRAM} does not know`);
   }
   const body = lines
@@ -166,7 +165,7 @@ export function parsePlan(text: string, file: string): RecoveryPlan {
     cluster: requireField('cluster'),
     snapshot: requireField('snapshot'),
     revision: Number(requireField('revision')),
-    isEarlier: format === EARLIER_REVISION,
+    isEarlier: format === CHOSEN_REVISION_FORMAT,
     bumpRevision: Number(requireField('bump-revision')),
     token: requireField('token'),
     members: parseInitialCluster(requireField('members')),

@@ -4,18 +4,18 @@ import {
   ignoreObjectError,
   isObjectError,
   changeLogObjectName,
-  getIdHour,
+  getIdHourPrefix,
   isBackdatedId,
-  isJoinedId,
+  isMergedObjectId,
   listHeaderIndexes,
   getSegmentId,
-  selectCurrentIndexes,
+  withoutSupersededIndexes,
   KEEP_CHANGE_LOG_MS,
   KlosetStoreError,
   type ListedSegment,
   listSegmentObjects,
-  listSegmentsBehindRollUps,
-  changeLogNeededSince,
+  listSegmentsReplacedByRollUps,
+  findChangeLogRetentionStart,
   putObject,
   readEncryptedSegment,
   SKEW_MS,
@@ -25,7 +25,7 @@ import {
   EPOCHS_PREFIX,
   parseObjectName,
   readEpochStartTimes,
-  wouldBeIgnored,
+  wouldBeIgnoredForRevokedKey,
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import { abortableStore, preferAbortReason } from '@etcd-kloset/snapshot-io';
@@ -61,7 +61,7 @@ type Place = Parameters<typeof listSegmentsInObject>[0];
  * The time allowed for an upload when predicting an object's arrival in the target, which dates the object from the end
  * of its upload.
  */
-const UPLOAD_MS = 60_000;
+const UPLOAD_ALLOWANCE_MS = 60_000;
 const LIMITS = { atOnce: 8, bytes: 64 * 1024 * 1024, sizeOf: ({ size }: ListedSegment) => size };
 
 /**
@@ -81,7 +81,7 @@ export async function copyChangeLog(
   const ignoredSegments: ListedSegment[] = [];
   const corruptSegments: ListedSegment[] = [];
   let neededObjects: readonly ListedSegment[] = [];
-  let epochs: Awaited<ReturnType<typeof readEpochStarts>> = [];
+  let epochs: Awaited<ReturnType<typeof readKeyEpochStarts>> = [];
   // Bypass the cache, because this process will not read the copied objects again.
   const source = { store: { ...abortableStore(from, signal), cache: undefined }, id: cluster };
   const target = { store: abortableStore(to, signal), id: cluster };
@@ -90,8 +90,12 @@ export async function copyChangeLog(
     const { id, size } = object;
     try {
       const bytes = dryRun && epochs.length === 0 ? undefined : await readEncryptedSegment(source, id);
-      const arrival = epochs.length === 0 ? undefined : new Date(+(await to.storage.now()) + UPLOAD_MS);
-      if (arrival !== undefined && wouldBeIgnored(id, bytes!, epochs, arrival))
+      const expectedArrivalTime =
+        epochs.length === 0 ? undefined : new Date(+(await to.storage.now()) + UPLOAD_ALLOWANCE_MS);
+      if (
+        expectedArrivalTime !== undefined &&
+        wouldBeIgnoredForRevokedKey(id, bytes!, epochs, expectedArrivalTime)
+      )
         return void ignoredSegments.push(object);
       if (!dryRun) await putObject(target.store, changeLogObjectName(cluster, id), bytes!);
     } catch (error) {
@@ -115,27 +119,27 @@ export async function copyChangeLog(
     );
     if (neededObjects.length === 0) return totals;
     const targetSegments = await listSegmentObjects(target);
-    const names = new Set(targetSegments.flatMap(({ id }) => [id, getSegmentId(id)]));
-    const missingObjects = neededObjects.filter(({ id }) => !names.has(id));
-    if (missingObjects.length > 0) epochs = await readEpochStarts(source.store);
+    const idsInTarget = new Set(targetSegments.flatMap(({ id }) => [id, getSegmentId(id)]));
+    const missingObjects = neededObjects.filter(({ id }) => !idsInTarget.has(id));
+    if (missingObjects.length > 0) epochs = await readKeyEpochStarts(source.store);
     await forEachConcurrently(
-      missingObjects.filter(({ id }) => isJoinedId(id)),
+      missingObjects.filter(({ id }) => isMergedObjectId(id)),
       LIMITS,
       copyObject,
     );
-    const singleSegments = missingObjects.filter(({ id }) => !isJoinedId(id));
+    const singleSegments = missingObjects.filter(({ id }) => !isMergedObjectId(id));
     const targetSegmentIds = new Set([
-      ...(await listMergedSegmentIds(target, targetSegments, singleSegments)),
-      ...(await listMergedSegmentIds(source, copiedObjects, singleSegments)),
+      ...(await listSegmentIdsInMergedObjects(target, targetSegments, singleSegments)),
+      ...(await listSegmentIdsInMergedObjects(source, copiedObjects, singleSegments)),
     ]);
     await forEachConcurrently(
       singleSegments.filter(({ id }) => !targetSegmentIds.has(getSegmentId(id))),
       LIMITS,
       copyObject,
     );
-    const substitutes = await listSegmentsBehindRollUps(source, corruptSegments, signal);
+    const segmentsOfCorruptRollUps = await listSegmentsReplacedByRollUps(source, corruptSegments, signal);
     await forEachConcurrently(
-      substitutes.filter(({ id }) => !names.has(id)),
+      segmentsOfCorruptRollUps.filter(({ id }) => !idsInTarget.has(id)),
       LIMITS,
       copyObject,
     );
@@ -143,17 +147,17 @@ export async function copyChangeLog(
     // A skipped object is no loss if it was signed again with the new key, because the target has that newer object
     // with the same segments.
     const usableIds = new Set(
-      await listMergedSegmentIds(
+      await listSegmentIdsInMergedObjects(
         source,
         neededObjects.filter((each) => !ignoredSegments.includes(each)),
         ignoredSegments,
       ),
     );
-    const contents = await mapConcurrently(ignoredSegments, LIMITS.atOnce, (each) =>
+    const segmentsPerIgnoredObject = await mapConcurrently(ignoredSegments, LIMITS.atOnce, (each) =>
       listSegmentsInObject(source, each),
     );
-    const omittedCount = contents.filter(
-      (segments) => !segments.every(({ id }) => usableIds.has(id) || names.has(id)),
+    const omittedCount = segmentsPerIgnoredObject.filter(
+      (segments) => !segments.every(({ id }) => usableIds.has(id) || idsInTarget.has(id)),
     ).length;
     if (omittedCount === 0) return totals;
     warn?.(
@@ -172,18 +176,20 @@ export async function copyChangeLog(
 
 /** An index only saves requests, so one that is unreadable or that the target would ignore is left out without a warning. */
 async function copyHeaderIndexes(source: Place, target: Place, sinceMs: number): Promise<void> {
-  const currentIndexes = selectCurrentIndexes(await listHeaderIndexes(source, sinceMs));
+  const currentIndexes = withoutSupersededIndexes(await listHeaderIndexes(source, sinceMs));
   if (currentIndexes.length === 0) return;
   const existingIds = new Set((await listHeaderIndexes(target, sinceMs)).map(({ id }) => id));
-  const epochs = await readEpochStarts(source.store);
+  const epochs = await readKeyEpochStarts(source.store);
   await forEachConcurrently(
     currentIndexes.filter(({ id }) => !existingIds.has(id)),
     LIMITS,
     async ({ id }) => {
       const bytes = await ignoreObjectError(readEncryptedSegment(source, id));
-      const arrival =
-        epochs.length === 0 ? new Date(0) : new Date(+(await target.store.storage.now()) + UPLOAD_MS);
-      if (bytes !== undefined && !wouldBeIgnored(id, bytes, epochs, arrival))
+      const expectedArrivalTime =
+        epochs.length === 0
+          ? new Date(0)
+          : new Date(+(await target.store.storage.now()) + UPLOAD_ALLOWANCE_MS);
+      if (bytes !== undefined && !wouldBeIgnoredForRevokedKey(id, bytes, epochs, expectedArrivalTime))
         await putObject(target.store, changeLogObjectName(target.id, id), bytes);
     },
   );
@@ -193,27 +199,27 @@ async function copyHeaderIndexes(source: Place, target: Place, sinceMs: number):
  * Reads when each key epoch started. The objects that announce the epochs are not verified here. A forged one can only
  * keep objects from being copied, which is reported.
  */
-async function readEpochStarts(store: Store): Promise<{ epoch: number; created: string }[]> {
-  const announcedStarts: number[] = [];
+async function readKeyEpochStarts(store: Store): Promise<{ epoch: number; created: string }[]> {
+  const announcedEpochs: number[] = [];
   for await (const { name } of store.storage.list(EPOCHS_PREFIX))
-    if (parseObjectName(name).kind === 'epoch') announcedStarts.push(Number(parseObjectName(name).id));
+    if (parseObjectName(name).kind === 'epoch') announcedEpochs.push(Number(parseObjectName(name).id));
   return Array.from(
     await readEpochStartTimes(
       store,
-      announcedStarts.sort((a, b) => a - b),
+      announcedEpochs.sort((a, b) => a - b),
     ),
     ([epoch, created]) => ({ epoch, created }),
   );
 }
 
 /** Lists the ids of the segments inside merged objects, for the hours that `others` cover. */
-async function listMergedSegmentIds(
+async function listSegmentIdsInMergedObjects(
   place: Place,
   objects: readonly ListedSegment[],
   others: readonly ListedSegment[],
 ): Promise<readonly string[]> {
-  const hours = new Set(others.map(({ id }) => getIdHour(id)));
-  const joinedObjects = objects.filter(({ id }) => isJoinedId(id) && hours.has(getIdHour(id)));
+  const hours = new Set(others.map(({ id }) => getIdHourPrefix(id)));
+  const joinedObjects = objects.filter(({ id }) => isMergedObjectId(id) && hours.has(getIdHourPrefix(id)));
   const segmentLists = await mapConcurrently(joinedObjects, LIMITS.atOnce, (object) =>
     listSegmentsInObject(place, object),
   );
@@ -238,7 +244,7 @@ export async function findChangeLogCopyStart(
   if (snapshotTimes.length === 0) return undefined;
   const now = await source.now().catch(() => new Date());
   return {
-    modified: changeLogNeededSince(snapshotTimes, +now - KEEP_CHANGE_LOG_MS),
+    modified: findChangeLogRetentionStart(snapshotTimes, +now - KEEP_CHANGE_LOG_MS),
     id: +snapshotTimes[0]! - SKEW_MS,
   };
 }

@@ -1,8 +1,8 @@
 import {
   type PruneWaitOptions,
-  renewFolderFiles,
+  renewRootCopyAndIdleFlags,
   KlosetStoreError,
-  listAfterCommit,
+  listObjectsAfterCommit,
   type NeededObject,
   type Store,
 } from '@etcd-kloset/kloset';
@@ -19,7 +19,7 @@ import {
   copyRequiredObjects,
   listTargetObjects,
   readLossMarkers,
-  protectRequiredObjects,
+  findAndProtectRequiredObjects,
 } from './required-objects.ts';
 
 interface PlannedCopyOptions {
@@ -52,15 +52,15 @@ export async function copyPlannedSnapshots(
   try {
     const source = abortableStore(from, signal);
     const target = abortableStore(to, signal);
-    const folder = { store: target, id: cluster };
+    const targetCluster = { store: target, id: cluster };
     const waitOptions = { signal, onWait: warn };
-    const recordedIds = new Set(listing.snapshots);
+    const snapshotIdsInTarget = new Set(listing.snapshots);
     const requiredObjects = new Map<string, NeededObject>();
     const copiedSnapshots = new Map<string, Date>();
     const failedCopies: FailedCopy[] = [];
     const reportCopiedBytes = (bytes: number): void => onCopied?.(bytes);
     if (missing.length > 0) {
-      await renewFolderFiles(folder, listing);
+      await renewRootCopyAndIdleFlags(targetCluster, listing);
       await copyClusterConfigObjects(source, target, cluster, listing.configs, warn);
     }
     const lossMarkers = await readLossMarkers(source, cluster);
@@ -70,7 +70,7 @@ export async function copyPlannedSnapshots(
       try {
         const record = await readEncryptedRecord(source, cluster, snapshot);
         const snapshotLocation = { cluster, snapshot };
-        const protection = await protectRequiredObjects(
+        const protection = await findAndProtectRequiredObjects(
           source,
           target,
           snapshotLocation,
@@ -90,8 +90,8 @@ export async function copyPlannedSnapshots(
           targetObjects,
           reportCopiedBytes,
         );
-        await copyRecord(target, cluster, snapshot, record, recordedIds.has(snapshot));
-        if (!recordedIds.has(snapshot)) reportCopiedBytes(record.bytes.length);
+        await copyRecord(target, cluster, snapshot, record, snapshotIdsInTarget.has(snapshot));
+        if (!snapshotIdsInTarget.has(snapshot)) reportCopiedBytes(record.bytes.length);
         for (const neededObject of neededObjects.needs)
           if (!lostObjects.has(neededObject)) requiredObjects.set(neededObject.digest, neededObject);
         copiedSnapshots.set(snapshot, since);
@@ -103,8 +103,13 @@ export async function copyPlannedSnapshots(
     }
     const ids = [...copiedSnapshots.keys()];
     if (ids.length > 0)
-      await requireCopiedObjectsInTarget(folder, copiedSnapshots, [...requiredObjects.values()], waitOptions);
-    const isNew = (snapshot: string): boolean => !recordedIds.has(snapshot);
+      await requireCopiedObjectsInTarget(
+        targetCluster,
+        copiedSnapshots,
+        [...requiredObjects.values()],
+        waitOptions,
+      );
+    const isNew = (snapshot: string): boolean => !snapshotIdsInTarget.has(snapshot);
     warnIfForgottenInTarget(to, listing, ids.filter(isNew), warn);
     return { copied: ids, failed: failedCopies };
   } catch (error) {
@@ -119,7 +124,7 @@ async function requireCopiedObjectsInTarget(
   needed: readonly NeededObject[],
   options: PruneWaitOptions,
 ): Promise<void> {
-  const { chunks, tables, snapshots } = await listAfterCommit(target, copied, options);
+  const { chunks, tables, snapshots } = await listObjectsAfterCommit(target, copied, options);
   const listedObjects = { chunk: chunks, table: tables } as const;
   const lostObjects = [
     ...[...copied.keys()]

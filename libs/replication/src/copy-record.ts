@@ -1,7 +1,7 @@
 import {
   type ClusterListing,
   clusterConfigObjectName,
-  getObject,
+  readUnverifiedObject,
   listClusterConfigNumbers,
   MAX_CONFIG_BYTES,
   MAX_RECORD_BYTES,
@@ -11,7 +11,7 @@ import {
   parseSnapshotRecord,
   RECORD_BYTES,
   requireIntactClusterConfigObject,
-  snapshotName,
+  snapshotRecordName,
   type Store,
 } from '@etcd-kloset/kloset';
 import { isKlosetError } from '@etcd-kloset/errors';
@@ -30,7 +30,7 @@ export async function readEncryptedRecord(
   cluster: string,
   snapshot: string,
 ): Promise<EncryptedRecord> {
-  const name = snapshotName(cluster, snapshot);
+  const name = snapshotRecordName(cluster, snapshot);
   return readObject(store, name, RECORD_BYTES, (bytes) => ({
     bytes,
     needs: parseSnapshotRecord(bytes, name).needs,
@@ -48,16 +48,20 @@ export async function copyRecord(
   cluster: string,
   snapshot: string,
   { bytes }: EncryptedRecord,
-  isThere: boolean,
+  isListedInTarget: boolean,
 ): Promise<void> {
-  const name = snapshotName(cluster, snapshot);
-  if (!isThere && (await putObject(to, name, bytes)) === 'created') return;
-  const targetRecord = await getObject(to, name, MAX_RECORD_BYTES);
+  const name = snapshotRecordName(cluster, snapshot);
+  if (!isListedInTarget && (await putObject(to, name, bytes)) === 'created') return;
+  const targetRecord = await readUnverifiedObject(to, name, MAX_RECORD_BYTES);
   if (targetRecord.equals(bytes)) return;
-  throw corruptRecordError(targetRecord, name, to) ?? conflictingRecordError(name, to);
+  throw findCorruptRecordError(targetRecord, name, to) ?? conflictingRecordError(name, to);
 }
 
-function corruptRecordError(bytes: Uint8Array, name: string, to: Store): SnapshotOperationError | undefined {
+function findCorruptRecordError(
+  bytes: Uint8Array,
+  name: string,
+  to: Store,
+): SnapshotOperationError | undefined {
   try {
     parseSnapshotRecord(bytes, name);
     return undefined;
@@ -99,17 +103,17 @@ function conflictingRecordError(name: string, to: Store): SnapshotOperationError
  * Copies the cluster configurations, which hold the cluster's name, that the target lacks. A corrupt one is
  * skipped, because the next backup wrote a new one. A number that exists in the target is left unchanged.
  *
- * @param targetNames the configuration numbers in the target
+ * @param targetConfigNumbers the configuration numbers in the target
  */
 export async function copyClusterConfigObjects(
   from: Store,
   to: Store,
   cluster: string,
-  targetNames: readonly string[],
+  targetConfigNumbers: readonly string[],
   warn: ((sentence: string) => void) | undefined,
 ): Promise<void> {
   for (const number of await listClusterConfigNumbers({ store: from, id: cluster })) {
-    if (targetNames.includes(number)) continue;
+    if (targetConfigNumbers.includes(number)) continue;
     const name = clusterConfigObjectName(cluster, Number(number));
     try {
       const bytes = await readObject(from, name, MAX_CONFIG_BYTES, (read) => {

@@ -3,7 +3,7 @@ import {
   clusterConfigObjectName,
   changeLogObjectName,
   markerName,
-  noteName,
+  damageNoteName,
   putSegment,
   putDamageNote,
   type Store,
@@ -112,7 +112,7 @@ describe('copying a snapshot', () => {
       new Date(),
     );
     await copy(first);
-    expect(await namesIn(stores.to)).not.toContain(noteName(cluster.id, note));
+    expect(await namesIn(stores.to)).not.toContain(damageNoteName(cluster.id, note));
   });
 
   it('skips a corrupt configuration with a warning', async () => {

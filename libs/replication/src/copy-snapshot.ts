@@ -1,4 +1,4 @@
-import { renewFolderFiles, type Store } from '@etcd-kloset/kloset';
+import { renewRootCopyAndIdleFlags, type Store } from '@etcd-kloset/kloset';
 import { abortableStore, preferAbortReason } from '@etcd-kloset/snapshot-io';
 import { requireRecordAndObjectsStored } from '@etcd-kloset/backup';
 import { copyChangeLog } from './copy-change-log.ts';
@@ -13,7 +13,7 @@ import {
   copyRequiredObjects,
   listTargetObjects,
   readLossMarkers,
-  protectRequiredObjects,
+  findAndProtectRequiredObjects,
 } from './required-objects.ts';
 
 interface CopyOptions {
@@ -95,7 +95,7 @@ async function copyObjectsAndRecord(
     since,
     targetObjects,
     needed: requiredObjects,
-  } = await protectRequiredObjects(
+  } = await findAndProtectRequiredObjects(
     from,
     to,
     snapshotLocation,
@@ -116,7 +116,7 @@ async function copyObjectsAndRecord(
     totals.bytes += bytes;
     progress?.({ ...totals, expectedBytes });
   };
-  if (missingObjects.length > 0) await renewFolderFiles(target, listing);
+  if (missingObjects.length > 0) await renewRootCopyAndIdleFlags(target, listing);
   const lostObjects = await copyRequiredObjects(
     from,
     to,
@@ -129,16 +129,16 @@ async function copyObjectsAndRecord(
   await copyClusterConfigObjects(from, to, cluster, listing.configs, warn);
   await copyRecord(to, cluster, snapshot, record, isInTarget);
   if (!isInTarget) reportCopiedBytes(recordBytes);
-  const carriedNeeds = neededObjects.filter((need) => !lostObjects.has(need));
+  const objectsExpectedInTarget = neededObjects.filter((need) => !lostObjects.has(need));
   if (totals.objects > 0) {
-    await requireRecordAndObjectsStored(target, snapshot, carriedNeeds, {
+    await requireRecordAndObjectsStored(target, snapshot, objectsExpectedInTarget, {
       since,
       again: RETRY_ADVICE,
       ...waitOptions,
     });
     if (!isInTarget) warnIfForgottenInTarget(to, listing, [snapshot], warn);
   }
-  const presentCount = carriedNeeds.length + 1 - totals.objects;
+  const presentCount = objectsExpectedInTarget.length + 1 - totals.objects;
   const selection = { cluster, snapshots: [...listing.snapshots, snapshot] };
   await copyChangeLog(from, to, selection, { signal, warn, onCopied: reportCopiedBytes });
   return { ...totals, present: presentCount };

@@ -1,9 +1,9 @@
 import {
-  epochName,
+  epochAnnouncementName,
   KEY_FOLDER,
   keyFileName,
   KEYS_PREFIX,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
   openStore,
   removeKeyFiles,
   rotateKeys,
@@ -95,8 +95,8 @@ describe('copying key files', () => {
       onlyThere: [],
     });
     const secrets = { identities: [], passphrases: ['open sesame'] };
-    expect(await openOwnerKeys(stores.to, secrets)).toEqual(rotated);
-    expect(await stores.to.storage.stat(epochName(2))).toBeDefined();
+    expect(await decryptMasterKeysAsOwner(stores.to, secrets)).toEqual(rotated);
+    expect(await stores.to.storage.stat(epochAnnouncementName(2))).toBeDefined();
   });
 
   it('copies the marker of a removed key instead of the key, so that it opens neither store', async () => {
@@ -108,7 +108,7 @@ describe('copying key files', () => {
     expect(await copyKeyFiles(stores.to, stores.from)).toEqual(nothing);
     expect((await readAllObjects(stores.from.storage)).has(KEYS_PREFIX + carol)).toBe(false);
     const secrets = { identities: [], passphrases: ['carol'] };
-    await expect(openOwnerKeys(stores.to, secrets)).rejects.toMatchObject({ code: 'key.removed' });
+    await expect(decryptMasterKeysAsOwner(stores.to, secrets)).rejects.toMatchObject({ code: 'key.removed' });
   });
 
   it('skips corrupt key files', async () => {

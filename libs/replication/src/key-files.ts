@@ -2,9 +2,9 @@ import {
   requireKeyFileMatchesDigest,
   isObjectError,
   createStoreWithSameKeys,
-  epochName,
+  epochAnnouncementName,
   parseKeyFileEpoch,
-  getObject,
+  readUnverifiedObject,
   type KeyFile,
   KEYS_PREFIX,
   KlosetStoreError,
@@ -52,12 +52,12 @@ export async function copyKeyFiles(
     const targetNames = (await listKeyFileNames(target.storage)).filter(shouldCopy);
     const sourceNames = (await listKeyFileNames(source.storage)).filter(shouldCopy);
     const copiedNames: string[] = [];
-    const damagedNames: string[] = [];
-    const markers = [...sourceNames, ...targetNames];
+    const corruptFileMessages: string[] = [];
+    const namesInBothStores = [...sourceNames, ...targetNames];
     const isRemovalMarker = (name: string): boolean => parseRemovalMarkerName(name) !== undefined;
     const namesToCopy = [
       ...sourceNames.filter(isRemovalMarker),
-      ...withoutRemovedKeyFiles(sourceNames, markers),
+      ...withoutRemovedKeyFiles(sourceNames, namesInBothStores),
     ];
     for (const name of namesToCopy.filter((each) => !targetNames.includes(each))) {
       try {
@@ -67,13 +67,13 @@ export async function copyKeyFiles(
         copiedNames.push(name);
       } catch (error) {
         if (!isKlosetError(error) || isStorageError(error)) throw error;
-        damagedNames.push(error.message);
+        corruptFileMessages.push(error.message);
       }
     }
     return {
       carried: copiedNames,
       onlyThere: targetNames.filter((each) => !isRemovalMarker(each) && !sourceNames.includes(each)),
-      damaged: damagedNames,
+      damaged: corruptFileMessages,
     };
   } catch (error) {
     throw preferAbortReason(error, signal);
@@ -87,9 +87,9 @@ export async function copyKeyFiles(
 async function copyEpochAnnouncement(from: Store, to: Store, keyFile: string): Promise<void> {
   const epoch = parseKeyFileEpoch(keyFile);
   if (epoch === undefined) return;
-  const name = epochName(epoch);
+  const name = epochAnnouncementName(epoch);
   try {
-    await putObject(to, name, await getObject(from, name, MAX_KEY_FILE_BYTES));
+    await putObject(to, name, await readUnverifiedObject(from, name, MAX_KEY_FILE_BYTES));
   } catch (error) {
     if (!isObjectError(error)) throw error;
   }

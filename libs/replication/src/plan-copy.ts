@@ -14,7 +14,7 @@ import { findRequiredObjects, readLossMarkers } from './required-objects.ts';
 import { createTargetObjectIndex } from './target-objects.ts';
 
 /** How many records are read at once. Their sizes are not known in advance, so there is no byte limit. */
-const RECORDS = { atOnce: 8 };
+const RECORD_READ_LIMITS = { atOnce: 8 };
 
 /** A snapshot that cannot be copied, and why. */
 export interface FailedCopy {
@@ -72,7 +72,7 @@ async function planCopyFromListing(
   snapshots: readonly string[],
   listing: ClusterListing,
 ): Promise<CopyPlan> {
-  const recordedIds = new Set(listing.snapshots);
+  const snapshotIdsInTarget = new Set(listing.snapshots);
   const lossMarkers = await readLossMarkers(from, cluster);
   const targetObjects = createTargetObjectIndex(to, cluster, listing, lossMarkers.replaced);
   /** Each object is copied once, however many snapshots need it. */
@@ -80,7 +80,7 @@ async function planCopyFromListing(
   const missingSnapshots: string[] = [];
   const presentSnapshots: string[] = [];
   const failedCopies: FailedCopy[] = [];
-  let records = 0;
+  let recordsToCopyCount = 0;
   let bytes = 0;
   const planSnapshot = async (snapshot: string): Promise<void> => {
     const record = await readEncryptedRecord(from, cluster, snapshot);
@@ -93,17 +93,17 @@ async function planCopyFromListing(
       targetObjects,
     );
     const missingObjects = requiredObjects.filter((need) => !targetObjects.has(need));
-    if (missingObjects.length === 0 && recordedIds.has(snapshot)) {
+    if (missingObjects.length === 0 && snapshotIdsInTarget.has(snapshot)) {
       presentSnapshots.push(snapshot);
       return;
     }
     missingSnapshots.push(snapshot);
     for (const neededObject of missingObjects) objectsToCopy.set(neededObject.digest, neededObject);
-    if (recordedIds.has(snapshot)) return;
-    records++;
+    if (snapshotIdsInTarget.has(snapshot)) return;
+    recordsToCopyCount++;
     bytes += record.bytes.length;
   };
-  await forEachConcurrently(snapshots, RECORDS, async (snapshot) => {
+  await forEachConcurrently(snapshots, RECORD_READ_LIMITS, async (snapshot) => {
     try {
       await planSnapshot(snapshot);
     } catch (error) {
@@ -117,7 +117,7 @@ async function planCopyFromListing(
     missing: missingSnapshots.sort(),
     present: presentSnapshots.sort(),
     failed: failedCopies.sort((a, b) => (a.snapshot < b.snapshot ? -1 : 1)),
-    objects: objectsToCopy.size + records,
+    objects: objectsToCopy.size + recordsToCopyCount,
     bytes,
     chunks: new Map(
       [...objectsToCopy.values()]
@@ -133,10 +133,10 @@ async function planCopyFromListing(
  * snapshots would fail in the same way.
  */
 export function rethrowUnlessSnapshotError(error: unknown): void {
-  const isOfSnapshot =
+  const affectsOnlyThisSnapshot =
     (error instanceof KlosetStoreError &&
       /^(object|seal)\.|^store\.newer-format$|^snapshot\.incomplete$/.test(error.code)) ||
     (error instanceof SnapshotOperationError && /^copy\.|^restore\./.test(error.code)) ||
     (isStorageError(error) && error.code === 'storage.frozen');
-  if (!isOfSnapshot) throw error;
+  if (!affectsOnlyThisSnapshot) throw error;
 }

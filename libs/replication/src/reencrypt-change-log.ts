@@ -2,7 +2,7 @@ import { forEachConcurrently } from '@etcd-kloset/timing';
 import {
   chunkName,
   type Cluster,
-  isJoinedId,
+  isMergedObjectId,
   isObjectError,
   type DecodedRows,
   decodeRowsPayload,
@@ -10,11 +10,11 @@ import {
   readSegmentHeaders,
   indexAllPeriods,
   listSegments,
-  listSegmentsBehindRollUps,
+  listSegmentsReplacedByRollUps,
   readHeadersByObject,
   openChunk,
   putSegment,
-  readSegmentRows,
+  readSegmentChunk,
   parseIdTime,
   ignoreObjectError,
 } from '@etcd-kloset/kloset';
@@ -50,22 +50,22 @@ export async function reencryptChangeLog(
   try {
     const targetIds = new Set((await listSegments(target)).map(({ id }) => id));
     const segmentsWithCorruptRows: StoredSegment[] = [];
-    const copySegment = async (head: StoredSegment): Promise<void> => {
-      if (+head.arrived <= copyStart.modified || targetIds.has(head.id)) return;
-      targetIds.add(head.id);
-      const chunk = await ignoreObjectError(readSegmentRows(source, head, signal), signal);
+    const copySegment = async (segmentHeader: StoredSegment): Promise<void> => {
+      if (+segmentHeader.arrived <= copyStart.modified || targetIds.has(segmentHeader.id)) return;
+      targetIds.add(segmentHeader.id);
+      const chunk = await ignoreObjectError(readSegmentChunk(source, segmentHeader, signal), signal);
       if (chunk === undefined) {
-        segmentsWithCorruptRows.push(head);
-        reportCorruption(head.id);
+        segmentsWithCorruptRows.push(segmentHeader);
+        reportCorruption(segmentHeader.id);
         return;
       }
       if (!dryRun)
         await putSegment(
           target,
-          head,
-          decryptSegmentRows(source, head, chunk),
-          parseIdTime(head.id),
-          isJoinedId(head.rows.object) ? head.id : head.rows.object,
+          segmentHeader,
+          decryptSegmentRows(source, segmentHeader, chunk),
+          parseIdTime(segmentHeader.id),
+          isMergedObjectId(segmentHeader.rows.object) ? segmentHeader.id : segmentHeader.rows.object,
         );
       totals.objects++;
       totals.bytes += chunk.length;
@@ -80,8 +80,12 @@ export async function reencryptChangeLog(
       LIMITS,
       copySegment,
     );
-    const substitutes = await listSegmentsBehindRollUps(source, segmentsWithCorruptRows, signal);
-    for (const { headers } of await readHeadersByObject(source, substitutes, [], signal))
+    const segmentsOfCorruptRollUps = await listSegmentsReplacedByRollUps(
+      source,
+      segmentsWithCorruptRows,
+      signal,
+    );
+    for (const { headers } of await readHeadersByObject(source, segmentsOfCorruptRollUps, [], signal))
       await forEachConcurrently(headers, LIMITS, copySegment);
     if (!dryRun && totals.objects > 0)
       await indexAllPeriods(target, +(await target.store.storage.now()), signal);

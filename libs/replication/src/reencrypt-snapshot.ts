@@ -8,7 +8,7 @@ import {
   type OpenedSnapshot,
   SnapshotOperationError,
   WorkerThreads,
-  requireSaneClock,
+  requireClockInSyncWithStore,
   throttleProgress,
 } from '@etcd-kloset/snapshot-io';
 import {
@@ -17,7 +17,7 @@ import {
   commitDraft,
   type Intake,
   createLocalSink,
-  makeDraft,
+  storeChunksAndDraftRecord,
   StreamIntake,
   type Verdict,
 } from '@etcd-kloset/backup';
@@ -62,7 +62,7 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
     const cluster = abortableCluster(clusterByName(to, ring, source.cluster), signal);
     const existingSnapshot = await confirmExistingSnapshot(cluster, source.id);
     if (existingSnapshot !== undefined) return existingSnapshot;
-    await requireSaneClock(cluster.store.storage, now);
+    await requireClockInSyncWithStore(cluster.store.storage, now);
     const attachments = await readAttachments(snapshot, signal);
     const ingestedSnapshot = await ingestRestoredSnapshot(
       options,
@@ -72,7 +72,7 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
     );
     intake = ingestedSnapshot;
     const sink = createLocalSink(cluster, threads);
-    const { draft, loadTable } = await makeDraft({
+    const { draft, loadTable } = await storeChunksAndDraftRecord({
       ...options,
       warn,
       cluster,
@@ -86,8 +86,8 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
         revisionAtLeast: source.revision,
         labels: source.labels,
       },
-      prove: (rows) => Promise.resolve(deriveCopyVerdict(source, rows)),
-      opaqueVerdict: () => deriveCopyVerdict(source, undefined),
+      prove: (rows) => Promise.resolve(verifyAndTransferProofToCopy(source, rows)),
+      opaqueVerdict: () => verifyAndTransferProofToCopy(source, undefined),
       isAlreadyCompared: true,
       warnings,
       attachments,
@@ -129,10 +129,10 @@ async function ingestRestoredSnapshot(
   threads: WorkerThreads,
   idKey: Uint8Array,
 ): Promise<Intake> {
-  const openers = new WorkerThreads(2, 1);
+  const decryptionThreads = new WorkerThreads(2, 1);
   let intake: StreamIntake | undefined;
   try {
-    const restoredFile = await unlessAborted(planRestoredFile(snapshot, openers), signal);
+    const restoredFile = await unlessAborted(planRestoredFile(snapshot, decryptionThreads), signal);
     intake = StreamIntake.open({ threads, idKey, folder: spoolFolder, expected: restoredFile.size });
     const progress = throttleProgress(observer);
     const parts = restoredFile.parts();
@@ -151,7 +151,7 @@ async function ingestRestoredSnapshot(
     await intake?.abort();
     throw error;
   } finally {
-    await openers.close();
+    await decryptionThreads.close();
   }
 }
 
@@ -162,7 +162,10 @@ async function ingestRestoredSnapshot(
  * @param rows undefined if the file could not be decoded
  * @throws SnapshotOperationError `copy.not-equal`
  */
-export function deriveCopyVerdict(source: SnapshotSummary, rows: RowSequence | undefined): Verdict {
+export function verifyAndTransferProofToCopy(
+  source: SnapshotSummary,
+  rows: RowSequence | undefined,
+): Verdict {
   const isOpaque = source.encoding === 'opaque';
   if (rows !== undefined && !isOpaque) requireSameHashes(source, rows);
   return {
@@ -175,10 +178,10 @@ export function deriveCopyVerdict(source: SnapshotSummary, rows: RowSequence | u
 }
 
 function requireSameHashes(source: SnapshotSummary, rows: RowSequence): void {
-  for (const [revision, answers] of Map.groupBy(source.hashKV, (answer) => answer.revision)) {
-    const compactRevisions = [...new Set(answers.map(({ compactRevision }) => compactRevision))];
+  for (const [revision, memberHashes] of Map.groupBy(source.hashKV, (answer) => answer.revision)) {
+    const compactRevisions = [...new Set(memberHashes.map(({ compactRevision }) => compactRevision))];
     const computedHashes = hashKV(rows, revision, compactRevisions);
-    for (const { member, memberId, hash, equal, compactRevision } of answers) {
+    for (const { member, memberId, hash, equal, compactRevision } of memberHashes) {
       if ((hash === computedHashes[compactRevisions.indexOf(compactRevision)]) === equal) continue;
       throw copyMismatchError(
         source.id,

@@ -7,7 +7,7 @@ import {
   markerName,
   MAX_MARKER_BYTES,
   type NeededObject,
-  applyReplacementsToNeeds,
+  applyReplacementsToNeededObjects,
   parseObjectName,
   putObject,
   readObject,
@@ -80,10 +80,11 @@ export async function findRequiredObjects(
   const { markers, snapshots } = targetObjects.listing;
   const isIncomplete = lossMarkers.incomplete.has(snapshot);
   const replacedDigests = new Set(lossMarkers.replaced);
-  const isDoubtful =
+  const mayBeIncompleteInTarget =
     isIncomplete && !snapshots.includes(snapshot) && !needs.some(({ digest }) => replacedDigests.has(digest));
   const missingObjects = needs.filter((need) => !targetObjects.has(need));
-  if (missingObjects.length === 0) return { needs, replaced: [], isDispensable: () => false, isDoubtful };
+  if (missingObjects.length === 0)
+    return { needs, replaced: [], isDispensable: () => false, isDoubtful: mayBeIncompleteInTarget };
 
   const source = { store: from, id: cluster };
   const replacements = await readUnverifiedReplacements(source, undefined, {
@@ -114,11 +115,12 @@ export async function findRequiredObjects(
     (need) => targetObjects.has(need) || !(hasEquivalentReplacement(need) || lostDigests.has(need.digest)),
   );
   return {
-    ...applyReplacementsToNeeds(remainingNeeds, replacements),
+    ...applyReplacementsToNeededObjects(remainingNeeds, replacements),
     isDispensable: ({ digest }) => isIncomplete || targetReplacements.has(digest),
     // The target's replacement lacks rows too, so the marker is needed even if no object is copied.
     isDoubtful:
-      isDoubtful || (isIncomplete && !snapshots.includes(snapshot) && remainingNeeds.length < needs.length),
+      mayBeIncompleteInTarget ||
+      (isIncomplete && !snapshots.includes(snapshot) && remainingNeeds.length < needs.length),
   };
 }
 
@@ -144,10 +146,10 @@ export async function listTargetObjects(
  * Determines which objects of a snapshot the target must have, and protects them from its prunes. If a prune
  * was running, objects may have been deleted, so the target is listed again.
  */
-export async function protectRequiredObjects(
+export async function findAndProtectRequiredObjects(
   from: Store,
   to: Store,
-  place: { readonly cluster: string; readonly snapshot: string },
+  snapshotLocation: { readonly cluster: string; readonly snapshot: string },
   needs: readonly NeededObject[],
   lossMarkers: LossMarkers,
   targetListing: TargetListing,
@@ -156,12 +158,12 @@ export async function protectRequiredObjects(
   const requiredObjects = await findRequiredObjects(
     from,
     to,
-    place,
+    snapshotLocation,
     needs,
     lossMarkers,
     targetListing.targetObjects,
   );
-  const target = { store: to, id: place.cluster };
+  const target = { store: to, id: snapshotLocation.cluster };
   const reusableListing = await protectFromPrune(
     target,
     targetListing,
@@ -171,14 +173,14 @@ export async function protectRequiredObjects(
   if (reusableListing === targetListing) return { ...targetListing, needed: requiredObjects };
   const targetObjects = createTargetObjectIndex(
     to,
-    place.cluster,
+    snapshotLocation.cluster,
     reusableListing.listing,
     lossMarkers.replaced,
   );
   return {
     ...reusableListing,
     targetObjects,
-    needed: await findRequiredObjects(from, to, place, needs, lossMarkers, targetObjects),
+    needed: await findRequiredObjects(from, to, snapshotLocation, needs, lossMarkers, targetObjects),
   };
 }
 
@@ -196,7 +198,7 @@ export async function copyRequiredObjects(
   from: Store,
   to: Store,
   { cluster, snapshot }: { readonly cluster: string; readonly snapshot: string },
-  { needs, replaced, isDispensable, isDoubtful }: RequiredObjects,
+  { needs, replaced, isDispensable, isDoubtful: mayBeIncompleteInTarget }: RequiredObjects,
   lossMarkers: LossMarkers,
   targetObjects: TargetObjects,
   onCopied: (bytes: number) => void,
@@ -222,7 +224,10 @@ export async function copyRequiredObjects(
     const needsMarker = lossMarkers.replaced.includes(digest) && !markers.replaced.includes(digest);
     if (needsMarker) await copyMarker(from, to, markerName(cluster, 'replaced', digest));
   }
-  if (lossMarkers.incomplete.has(snapshot) && (isDoubtful || lostObjects.size + replaced.length > 0))
+  if (
+    lossMarkers.incomplete.has(snapshot) &&
+    (mayBeIncompleteInTarget || lostObjects.size + replaced.length > 0)
+  )
     await copyMarker(from, to, markerName(cluster, 'incomplete', snapshot));
   return lostObjects;
 }

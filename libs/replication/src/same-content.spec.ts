@@ -1,7 +1,7 @@
 import { type HashAnswer } from '@etcd-kloset/kloset';
 import { hashKV, RowLog, RowRuns, type RowSequence } from '@etcd-kloset/mvcc';
 import { buildEtcdFile, sampleSummary, scanInSlices, ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
-import { deriveCopyVerdict, requireSameContent } from './reencrypt-snapshot.ts';
+import { verifyAndTransferProofToCopy, requireSameContent } from './reencrypt-snapshot.ts';
 
 const REVISION = 29;
 let scratch: ScratchFolder;
@@ -27,7 +27,7 @@ const answer = (given: number, equal: boolean): HashAnswer => ({
   source: true,
 });
 const verdict = (...answers: HashAnswer[]) =>
-  deriveCopyVerdict(sampleSummary({ proof: 'proven', hashKV: answers }), rows);
+  verifyAndTransferProofToCopy(sampleSummary({ proof: 'proven', hashKV: answers }), rows);
 
 describe('the proof of a copy', () => {
   it('is that of its source if its rows reproduce every HashKV', () => {
@@ -49,7 +49,10 @@ describe('the proof of a copy', () => {
 
   it('keeps an opaque snapshot opaque, with its reason', () => {
     const source = sampleSummary({ encoding: 'opaque', opaqueReason: 'its rows lie', proof: 'unproven' });
-    expect(deriveCopyVerdict(source, rows)).toMatchObject({ decodingIsWrong: true, reason: 'its rows lie' });
+    expect(verifyAndTransferProofToCopy(source, rows)).toMatchObject({
+      decodingIsWrong: true,
+      reason: 'its rows lie',
+    });
   });
 });
 

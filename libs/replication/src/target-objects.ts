@@ -3,8 +3,8 @@ import {
   chunkName,
   type ClusterListing,
   isObjectError,
-  getByDigest,
-  isLost,
+  readAndVerifyDigest,
+  isMissingOrCorrupt,
   KlosetStoreError,
   type NeededObject,
   putObject,
@@ -45,21 +45,22 @@ export function createTargetObjectIndex(
   const sizes = { chunk: new Map(listing.chunks), table: new Map(listing.tables) } as const;
   const clusterLocation = { store: to, id: cluster };
   const digestsToCheck = new Set([...suspectDigests, ...listing.markers.replaced]);
-  const isDamaged = new Map<string, boolean>();
+  const isDamagedByDigest = new Map<string, boolean>();
   return {
     listing,
     async look(needs) {
       const uncheckedObjects = needs.filter(
-        ({ kind, digest }) => digestsToCheck.has(digest) && sizes[kind].has(digest) && !isDamaged.has(digest),
+        ({ kind, digest }) =>
+          digestsToCheck.has(digest) && sizes[kind].has(digest) && !isDamagedByDigest.has(digest),
       );
       await forEachConcurrently(uncheckedObjects, CHECK_LIMITS, async (need) => {
-        const isOther = sizes[need.kind].get(need.digest) !== need.size;
-        isDamaged.set(need.digest, (await isLost(clusterLocation, need)) ?? isOther);
+        const hasWrongSize = sizes[need.kind].get(need.digest) !== need.size;
+        isDamagedByDigest.set(need.digest, (await isMissingOrCorrupt(clusterLocation, need)) ?? hasWrongSize);
       });
     },
     has(need) {
       const size = sizes[need.kind].get(need.digest);
-      const isKnownDamaged = isDamaged.get(need.digest);
+      const isKnownDamaged = isDamagedByDigest.get(need.digest);
       if (isKnownDamaged !== undefined) return !isKnownDamaged;
       if (size !== undefined && size !== need.size)
         throw corruptTargetError(getNeededObjectName(cluster, need), to);
@@ -67,7 +68,11 @@ export function createTargetObjectIndex(
     },
     async deleteIfCorrupt(need) {
       // Check again, because another process may have stored the intact object in the meantime.
-      if (isDamaged.get(need.digest) !== true || (await isLost(clusterLocation, need)) === false) return true;
+      if (
+        isDamagedByDigest.get(need.digest) !== true ||
+        (await isMissingOrCorrupt(clusterLocation, need)) === false
+      )
+        return true;
       try {
         await to.storage.delete(getNeededObjectName(cluster, need));
         return true;
@@ -78,7 +83,7 @@ export function createTargetObjectIndex(
     },
     added({ kind, digest, size }) {
       sizes[kind].set(digest, size);
-      isDamaged.delete(digest);
+      isDamagedByDigest.delete(digest);
       digestsToCheck.delete(digest);
     },
   };
@@ -117,7 +122,7 @@ export async function copyObjects(
     const name = getNeededObjectName(cluster, need);
     let bytes: Buffer;
     try {
-      bytes = await getByDigest(from, name, need.digest, need.size);
+      bytes = await readAndVerifyDigest(from, name, need.digest, need.size);
     } catch (error) {
       if (!isDispensable(need) || !(error instanceof KlosetStoreError)) throw error;
       lostObjects.add(need);

@@ -28,7 +28,7 @@ export function assessColdStorage(plan: ThawPlan): ColdStorageVerdict {
  * @returns the warnings
  * @throws the result of `createRefusal`; StorageError; the signal's reason
  */
-export async function requireRetrieved(
+export async function requireRetrievedFromColdStorage(
   snapshot: OpenedSnapshot,
   { attachments, signal }: { readonly attachments: boolean; readonly signal?: AbortSignal | undefined },
   createRefusal: (plan: ThawPlan) => Error,

@@ -34,7 +34,7 @@ export function describeRevisionAtTime(
 /** The warning for a snapshot that is used without the change log after it. */
 export function describeNewerWrites(newest: NewestWrite, isCommandLine = true): string {
   const remedy = isCommandLine ? 'add --time now' : 'choose the time "now"';
-  const newerChangesNote = `the change log has newer changes than this snapshot, up to ${formatWrite(newest)}`;
+  const newerChangesNote = `the change log has newer changes than this snapshot, up to ${formatWriteRevisionAndTime(newest)}`;
   return newest.unusable === undefined
     ? `${newerChangesNote}: ${remedy} to include them`
     : `${newerChangesNote}, but ${newest.unusable}: ${remedy} to include those that can be restored`;
@@ -50,9 +50,9 @@ export function describeDeletedBackups(count: number): string {
 
 /** The note for a restore point that was chosen although the store has later ones. */
 export function describeOmittedWrites(newest: NewestWrite): string {
-  return `the store has later writes, up to ${formatWrite(newest)}, which this restore leaves out`;
+  return `the store has later writes, up to ${formatWriteRevisionAndTime(newest)}, which this restore leaves out`;
 }
 
-function formatWrite({ revision, time }: NewestWrite): string {
+function formatWriteRevisionAndTime({ revision, time }: NewestWrite): string {
   return `revision ${formatCount(revision)} at ${formatTime(time.toISOString())}`;
 }

@@ -1,4 +1,4 @@
-export { assessColdStorage, requireRetrieved } from './cold-storage.ts';
+export { assessColdStorage, requireRetrievedFromColdStorage } from './cold-storage.ts';
 export { openNamedSnapshot } from './open-named-snapshot.ts';
 export { describeNewerWrites, describeRevisionAtTime, formatRestorePoint } from './describe-restore-point.ts';
 export { planRestore, previewRestore, type RestorePlan } from './plan-restore.ts';

@@ -6,7 +6,7 @@ import {
   clusterByName,
   newTimestampedId,
   encryptRecord,
-  snapshotName,
+  snapshotRecordName,
   type Cluster,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
@@ -62,7 +62,7 @@ async function record(minute: number, changes: Partial<SnapshotSummary>): Promis
   };
   const map = { tables: [], rowChunks: [], bucketChunks: [] };
   await storage.put(
-    snapshotName(cluster.id, summary.id),
+    snapshotRecordName(cluster.id, summary.id),
     encryptRecord(cluster.ring, cluster.id, summary, map, []),
   );
   return summary.id;

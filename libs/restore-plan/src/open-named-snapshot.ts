@@ -7,11 +7,11 @@ import {
   type KeyRing,
   KlosetStoreError,
   listClusterObjects,
-  resolveSnapshot,
+  readSnapshotWithRepairs,
   type Store,
 } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { openSnapshot, requireUnambiguousName } from '@etcd-kloset/restore';
+import { openSnapshot, requireUnambiguousLatest } from '@etcd-kloset/restore';
 
 /**
  * Why a snapshot is opened, which decides the checks that apply.
@@ -44,10 +44,10 @@ export async function openNamedSnapshot(
   if (doubt !== undefined) warn(doubt);
   let snapshot: OpenedSnapshot;
   try {
-    snapshot = { cluster, ...(await resolveSnapshot(foundSnapshot, purpose !== 'restore')) };
+    snapshot = { cluster, ...(await readSnapshotWithRepairs(foundSnapshot, purpose !== 'restore')) };
   } catch (error) {
     if (!(error instanceof KlosetStoreError) || !/^(object|seal)\./.test(error.code)) throw error;
-    const olderId = await findNewestReadable(cluster, id, (each) =>
+    const olderId = await findNewestReadableOlderSnapshot(cluster, id, (each) =>
       openSnapshot(store, ring, each, clusterName),
     );
     const alternative =
@@ -60,8 +60,9 @@ export async function openNamedSnapshot(
       cause: error,
     });
   }
-  if (reference === 'latest' && purpose !== 'show') await requireUnambiguousName(snapshot);
-  if (reference === 'latest' && purpose.startsWith('restore')) await warnIfUnverified(snapshot, warn);
+  if (reference === 'latest' && purpose !== 'show') await requireUnambiguousLatest(snapshot);
+  if (reference === 'latest' && purpose.startsWith('restore'))
+    await warnIfUnverifiedButOlderVerified(snapshot, warn);
   return snapshot;
 }
 
@@ -69,7 +70,7 @@ export async function openNamedSnapshot(
  * Warns if the latest snapshot is unverified and an older one is verified, as happens after a loss of quorum.
  * The warning names both and says when to use which, because the user must choose during an incident.
  */
-export async function warnIfUnverified(
+export async function warnIfUnverifiedButOlderVerified(
   { cluster, summary }: Pick<OpenedSnapshot, 'cluster' | 'summary'>,
   warn: (sentence: string) => void,
 ): Promise<void> {
@@ -92,7 +93,7 @@ export async function warnIfUnverified(
   );
 }
 
-async function findNewestReadable(
+async function findNewestReadableOlderSnapshot(
   cluster: Cluster,
   before: string,
   openById: (id: string) => Promise<unknown>,

@@ -15,14 +15,18 @@ import {
   planAuthentication,
   prepareRowsAndLeases,
   readAlarmsAndAuthState,
-  requireNoMismatch,
-  restorePointNotes,
+  requireNoHashMismatch,
+  listRestorePointNotes,
   restoreWarnings,
   type StoredState,
 } from '@etcd-kloset/restore';
 import { planRevisionBump, type RevisionBump, type RevisionBumpChoices } from './plan-revision-bump.ts';
 import { type SelectedPoint } from './select-restore-point.ts';
-import { listLostFileWarnings, previewDamage, requireNeededObjects } from './snapshot-damage.ts';
+import {
+  listLostFileWarnings,
+  listDamageWarningsForRevision,
+  requireNeededObjectsReadable,
+} from './snapshot-damage.ts';
 
 export interface RestoreChoices extends RevisionBumpChoices {
   /** Restores only the keys with this prefix. */
@@ -61,17 +65,18 @@ export async function planRestore(
   signal?: AbortSignal,
 ): Promise<RestorePlan> {
   const { prefix, isDownload = false, hasOwnUsers = false } = choices;
-  const allKeys = await openState();
-  const state = prefix === undefined ? allKeys : await narrowToPrefix(allKeys, prefix, signal);
+  const stateWithAllKeys = await openState();
+  const state =
+    prefix === undefined ? stateWithAllKeys : await narrowToPrefix(stateWithAllKeys, prefix, signal);
   const { summary } = state;
-  await requireNeededObjects(state, point.damage).catch((error: unknown) => {
+  await requireNeededObjectsReadable(state, point.damage).catch((error: unknown) => {
     throw isDownload && isObjectError(error) ? incompleteSnapshotError(summary.id, error) : error;
   });
   const bump = await planRevisionBump(state, choices, signal);
   const { snapshot, guessedLeases, verification } = await prepareRowsAndLeases(state, signal);
   // `restoreWarnings` covers the verification of a snapshot that is restored without the change log.
-  const isReplayed = state.verify !== undefined;
-  if (isDownload && isReplayed) requireNoMismatch(verification, summary.revision);
+  const isChangeLogReplayed = state.verify !== undefined;
+  if (isDownload && isChangeLogReplayed) requireNoHashMismatch(verification, summary.revision);
   const baseState = await readAlarmsAndAuthState(state);
   // A tenant's restore writes only keys into a running etcd, so the snapshot's alarms do not apply.
   const alarms = hasOwnUsers && prefix !== undefined ? [] : baseState.alarms;
@@ -86,14 +91,18 @@ export async function planRestore(
     warnings: [
       ...point.warnings,
       ...listLostFileWarnings(point.base, point.damage),
-      ...(isReplayed && verification.status !== 'verified'
+      ...(isChangeLogReplayed && verification.status !== 'verified'
         ? [describeVerification(verification, summary.revision)]
         : []),
       ...restoreWarnings(state, { alarms, authEnabled: baseState.authEnabled && !hasOwnUsers }),
       ...(guessedLeases.length === 0 ? [] : [formatLeaseWarning(guessedLeases)]),
       ...bump.warnings,
     ],
-    notes: [...point.notes, ...(hasOwnUsers ? [] : restorePointNotes(state)), ...encryptionNotes(summary)],
+    notes: [
+      ...point.notes,
+      ...(hasOwnUsers ? [] : listRestorePointNotes(state)),
+      ...encryptionNotes(summary),
+    ],
   };
 }
 
@@ -118,12 +127,12 @@ export function previewRestore(point: SelectedPoint): Pick<RestorePlan, 'warning
   return {
     warnings: [
       ...point.warnings,
-      ...previewDamage(base, revision, point.damage),
+      ...listDamageWarningsForRevision(base, revision, point.damage),
       ...restoreWarnings(base, { alarms: summary.etcd.alarms, authEnabled: false }),
     ],
     notes: [
       ...point.notes,
-      ...restorePointNotes({ summary: { ...summary, revision }, original: originalSnapshot }),
+      ...listRestorePointNotes({ summary: { ...summary, revision }, original: originalSnapshot }),
       ...encryptionNotes(summary),
     ],
   };

@@ -7,7 +7,7 @@ import {
 import { readSummary } from '@etcd-kloset/kloset';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { determineVerificationStatus } from '@etcd-kloset/restore';
-import { warnIfUnverified } from './open-named-snapshot.ts';
+import { warnIfUnverifiedButOlderVerified } from './open-named-snapshot.ts';
 import { type RestoreRequest } from './select-restore-point.ts';
 
 export interface RestorePointPreview {
@@ -35,7 +35,7 @@ export async function previewRestorePoint(
   const { revision = summary.revision } = point;
   const warnings = [...point.warnings];
   if (request.reference === 'latest' && (request.time ?? request.revision) === undefined)
-    await warnIfUnverified({ cluster, summary }, (warning) => warnings.push(warning));
+    await warnIfUnverifiedButOlderVerified({ cluster, summary }, (warning) => warnings.push(warning));
   const isBaseVerified = (await determineVerificationStatus({ summary })).status === 'verified';
   if (revision === summary.revision)
     return { revision, time: new Date(summary.time), isSnapshot: true, verified: isBaseVerified, warnings };

@@ -9,15 +9,15 @@ import {
 import {
   type ClusterListing,
   countDeletedNewerBackups,
-  findLatestIntact,
+  findLatestEligibleSnapshot,
   ignoreObjectError,
   type KeyRing,
   listClusterObjects,
-  readSegmentsAfter,
+  readSegmentsAfterSnapshot,
   readSummary,
   type Store,
   withRestoreMemo,
-  chooseConfirmedPoint,
+  chooseAndConfirmRestorePoint,
 } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { deriveSnapshotAtRevision } from '@etcd-kloset/restore';
@@ -95,15 +95,20 @@ export async function selectRestorePoint(
     request.allowIncomplete === true ? 'restore what is left' : 'restore',
   );
   if (resolvedPoint === undefined) warnings.push(...(await listSnapshotWarnings({ ...base, isLatest })));
-  const isNewest = time === 'now' || !isPointInTime;
+  const wantsNewestState = time === 'now' || !isPointInTime;
   const deletedCount = isLatest
-    ? await countDeletedNewerBackups(base.cluster, base.summary.id, signal, isNewest)
+    ? await countDeletedNewerBackups(base.cluster, base.summary.id, signal, wantsNewestState)
     : 0;
   if (deletedCount > 0) warnings.push(describeDeletedBackups(deletedCount));
   const { revision } = resolvedPoint ?? request;
   if (resolvedPoint === undefined && revision !== undefined) {
     const namedPoint = { cluster: base.cluster, snapshot: base.summary.id, revision };
-    await chooseConfirmedPoint(openedStore.store, undefined, () => Promise.resolve(namedPoint), signal);
+    await chooseAndConfirmRestorePoint(
+      openedStore.store,
+      undefined,
+      () => Promise.resolve(namedPoint),
+      signal,
+    );
   }
   const notes =
     resolvedPoint?.at === undefined || time === undefined
@@ -126,7 +131,7 @@ export async function selectRestorePoint(
     }
   }
 
-  let state: Promise<OpenedSnapshot> | undefined;
+  let statePromise: Promise<OpenedSnapshot> | undefined;
   return {
     base,
     revision,
@@ -136,7 +141,7 @@ export async function selectRestorePoint(
     warnings,
     notes,
     openState: () =>
-      (state ??=
+      (statePromise ??=
         revision === undefined ? Promise.resolve(base) : deriveSnapshotAtRevision(base, revision, signal)),
   };
 }
@@ -146,7 +151,7 @@ async function findNewestWrite(
   listing: ClusterListing,
   signal: AbortSignal | undefined,
 ): Promise<NewestWrite | undefined> {
-  const latestSnapshot = await findLatestIntact(cluster, listing);
+  const latestSnapshot = await findLatestEligibleSnapshot(cluster, listing);
   if (latestSnapshot === undefined) return undefined;
   const summary = await readSummary(cluster, latestSnapshot.id);
   const changeLogWrite = await findNewestWriteAfterSnapshot({ cluster, summary }, signal);
@@ -160,6 +165,6 @@ async function findWriteTime(
 ): Promise<Date | undefined> {
   if (revision === undefined || revision === summary.revision) return new Date(summary.time);
   if (revision < summary.revision) return undefined;
-  const segments = await readSegmentsAfter(cluster, summary, signal);
+  const segments = await readSegmentsAfterSnapshot(cluster, summary, signal);
   return createWriteTimeLookup({ segments, snapshots: [] })(revision)?.time;
 }

@@ -42,7 +42,7 @@ export async function findSnapshotDamage(
  *
  * @throws KlosetStoreError; StorageError
  */
-export async function requireNeededObjects(
+export async function requireNeededObjectsReadable(
   state: OpenedSnapshot,
   damage: SnapshotDamage | undefined,
 ): Promise<void> {
@@ -63,7 +63,7 @@ export function listLostFileWarnings(
 }
 
 /** The warnings for a restore point whose state has not been built. An earlier revision needs only some chunks of its snapshot. */
-export function previewDamage(
+export function listDamageWarningsForRevision(
   base: OpenedSnapshot,
   revision: number,
   damage: SnapshotDamage | undefined,

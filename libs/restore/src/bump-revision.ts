@@ -8,7 +8,7 @@ import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
  * schedules a compaction at that revision, which etcd performs when it starts.
  */
 const META_BUCKET = Buffer.from('meta');
-const SCHEDULED = Buffer.from('scheduledCompactRev');
+const SCHEDULED_COMPACTION_KEY = Buffer.from('scheduledCompactRev');
 
 /**
  * Returns the revision of the added row. Like etcdutl, it counts from the last row, even if a compaction has
@@ -16,12 +16,16 @@ const SCHEDULED = Buffer.from('scheduledCompactRev');
  *
  * @throws SnapshotOperationError `restore.bad-bump`
  */
-export function computeBumpedRevision(lastMain: number, bumpRevision: number): number {
-  if (Number.isSafeInteger(bumpRevision) && bumpRevision > 0 && Number.isSafeInteger(lastMain + bumpRevision))
-    return lastMain + bumpRevision;
+export function computeBumpedRevision(lastMainRevision: number, bumpRevision: number): number {
+  if (
+    Number.isSafeInteger(bumpRevision) &&
+    bumpRevision > 0 &&
+    Number.isSafeInteger(lastMainRevision + bumpRevision)
+  )
+    return lastMainRevision + bumpRevision;
   throw new SnapshotOperationError(
     'restore.bad-bump',
-    `revision ${lastMain} cannot be bumped by ${bumpRevision}`,
+    `revision ${lastMainRevision} cannot be bumped by ${bumpRevision}`,
     {
       advice: 'Specify a positive whole number. The etcd documentation recommends 1000000000.',
     },
@@ -42,8 +46,8 @@ export function withScheduledCompaction(
   meta: readonly PlainBucketRow[],
   revision: number,
 ): readonly PlainBucketRow[] {
-  const otherRows = meta.filter(({ key }) => !SCHEDULED.equals(key));
-  return [...otherRows, { key: SCHEDULED, value: buildRevisionKey(revision) }].sort((a, b) =>
+  const otherRows = meta.filter(({ key }) => !SCHEDULED_COMPACTION_KEY.equals(key));
+  return [...otherRows, { key: SCHEDULED_COMPACTION_KEY, value: buildRevisionKey(revision) }].sort((a, b) =>
     Buffer.compare(a.key, b.key),
   );
 }
@@ -60,7 +64,7 @@ export function missingMetaError(): SnapshotOperationError {
 }
 
 /** @throws SnapshotOperationError `restore.opaque` */
-export function requireBumpable({ id, encoding }: Pick<SnapshotSummary, 'id' | 'encoding'>): void {
+export function requireNotOpaqueForBump({ id, encoding }: Pick<SnapshotSummary, 'id' | 'encoding'>): void {
   if (encoding === 'rows') return;
   throw new SnapshotOperationError(
     'restore.opaque',

@@ -38,11 +38,11 @@ export async function findRevisionToExceed(
     bumpRevision === undefined ? (markCompacted ?? isKubernetesSnapshot(summary)) : bumpRevision > 0;
   if (!isBumped) return 0;
   const members = initialCluster === undefined ? undefined : parseInitialCluster(initialCluster);
-  const exceptEtcdCluster =
+  const ignoredEtcdClusterId =
     members !== undefined && members.size > 1 && initialClusterToken !== undefined
       ? computeClusterId(members, initialClusterToken)
       : undefined;
-  return findHighestRevision(cluster, { exceptEtcdCluster, signal });
+  return findHighestRevision(cluster, { exceptEtcdCluster: ignoredEtcdClusterId, signal });
 }
 
 /** Warns when the clients of a restored cluster could miss changes because its revision goes backwards. */

@@ -1,6 +1,6 @@
 import { type OpenedSnapshot, shellCommand } from '@etcd-kloset/snapshot-io';
 import { type InitialCluster } from './data-dir/initial-cluster.ts';
-import { restoreArguments } from './data-dir/restore-to-data-dir.ts';
+import { buildEtcdutlRestoreArguments } from './data-dir/restore-to-data-dir.ts';
 import { resolveRevisionBump } from './data-dir/plan-data-dir.ts';
 
 interface FileCommandOptions {
@@ -20,7 +20,7 @@ interface MemberCommand {
 }
 
 /** Placeholders for a member's name and peer URL. */
-const ANY = { name: 'NAME', url: 'https://HOST:2380' };
+const PLACEHOLDER_MEMBER = { name: 'NAME', url: 'https://HOST:2380' };
 /**
  * The data directory in the printed commands. It is not that of a running etcd, because `etcdutl` rejects a folder that
  * is not empty.
@@ -36,7 +36,7 @@ export function buildEtcdutlCommands(
   snapshot: Pick<OpenedSnapshot, 'summary' | 'keySubset'>,
   options: FileCommandOptions,
 ): MemberCommand[] {
-  const members = findKnownMembers(snapshot);
+  const members = findInitialClusterOfSnapshot(snapshot);
   if (members === undefined) return [buildGenericEtcdutlCommand(snapshot, options)];
   return [...members].map(([name, peerUrls]) => ({
     name,
@@ -52,12 +52,16 @@ export function buildGenericEtcdutlCommand(
   snapshot: Pick<OpenedSnapshot, 'summary' | 'keySubset'>,
   options: FileCommandOptions,
 ): MemberCommand {
-  const members = findKnownMembers(snapshot);
+  const members = findInitialClusterOfSnapshot(snapshot);
   if (members?.size === 1) return buildEtcdutlCommands(snapshot, options)[0]!;
-  const initialCluster = members ?? new Map([[ANY.name, [ANY.url]]]);
+  const initialCluster = members ?? new Map([[PLACEHOLDER_MEMBER.name, [PLACEHOLDER_MEMBER.url]]]);
   return {
     name: undefined,
-    command: formatMemberCommand(snapshot, options, { name: ANY.name, peerUrls: [ANY.url], initialCluster }),
+    command: formatMemberCommand(snapshot, options, {
+      name: PLACEHOLDER_MEMBER.name,
+      peerUrls: [PLACEHOLDER_MEMBER.url],
+      initialCluster,
+    }),
   };
 }
 
@@ -69,11 +73,11 @@ function formatMemberCommand(
   // etcd 3.4 has no etcdutl, and restores with etcdctl.
   const tool = /^3\.[0-4]\./.test(snapshot.summary.etcd.version ?? '') ? 'etcdctl' : 'etcdutl';
   const choices = { ...member, initialClusterToken: token, bumpRevision };
-  return shellCommand([tool, ...restoreArguments(choices, file, DATA_DIR)]);
+  return shellCommand([tool, ...buildEtcdutlRestoreArguments(choices, file, DATA_DIR)]);
 }
 
 /** Returns the peer URLs of the voters by name, or undefined if any voter's name or URLs are unknown. */
-function findKnownMembers({
+function findInitialClusterOfSnapshot({
   summary,
   keySubset,
 }: Pick<OpenedSnapshot, 'summary' | 'keySubset'>): InitialCluster | undefined {

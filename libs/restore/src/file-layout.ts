@@ -63,7 +63,7 @@ export async function planFileLayout(
   const originalStatusHash = new StatusHash();
   const writtenHash = new StatusHash();
   const buckets: { name: Uint8Array; rows: readonly PlainBucketRow[] }[] = [];
-  let total = 0;
+  let originalRowCount = 0;
   let lastRevision = 0;
   let revisionAfterBump: number | undefined;
   for (const bucket of sortedBuckets) {
@@ -75,15 +75,16 @@ export async function planFileLayout(
       const plannedTotals = await tallyKeyRows(map.rowChunks, loadTable, planner);
       const originalTotals =
         original === undefined ? plannedTotals : await tallyKeyRows(original.map.rowChunks, loadTable);
-      total = originalTotals.count;
+      originalRowCount = originalTotals.count;
       originalStatusHash.addRowByCrc(originalTotals.crc, originalTotals.bytes);
       writtenHash.addRowByCrc(plannedTotals.crc, plannedTotals.bytes);
       lastRevision = plannedTotals.lastMain;
       // In a restore of one prefix, the last revision may belong to other keys, but clients have seen it.
-      const end = keySubset === undefined ? lastRevision : Math.max(lastRevision, summary.revision);
-      if (bumpRevision !== 0) revisionAfterBump = computeBumpedRevision(end, bumpRevision);
-      if (revisionAfterBump !== undefined || end > lastRevision)
-        rows = [buildBumpedRow(revisionAfterBump ?? end)];
+      const revisionBeforeBump =
+        keySubset === undefined ? lastRevision : Math.max(lastRevision, summary.revision);
+      if (bumpRevision !== 0) revisionAfterBump = computeBumpedRevision(revisionBeforeBump, bumpRevision);
+      if (revisionAfterBump !== undefined || revisionBeforeBump > lastRevision)
+        rows = [buildBumpedRow(revisionAfterBump ?? revisionBeforeBump)];
     } else {
       for (const { key, value } of rows) originalStatusHash.addRow(key, value);
       // `revisionAfterBump` is already set here, because the bucket `meta` sorts after `key`.
@@ -91,10 +92,10 @@ export async function planFileLayout(
       if (compactedRevision !== undefined && isMetaBucket(name))
         rows = withScheduledCompaction(rows, compactedRevision);
       if (isLeaseBucket(name)) rows = leases ?? rows;
-      const text = Buffer.from(name).toString();
+      const bucketName = Buffer.from(name).toString();
       // A restore of one prefix omits the users and roles of the whole cluster.
-      if (AUTH_BUCKETS.includes(text) && (keySubset ?? authRows) !== undefined)
-        rows = authRows?.get(text) ?? [];
+      if (AUTH_BUCKETS.includes(bucketName) && (keySubset ?? authRows) !== undefined)
+        rows = authRows?.get(bucketName) ?? [];
     }
     for (const { key, value } of rows) {
       planner.addRow(key.length, value.length);
@@ -105,10 +106,10 @@ export async function planFileLayout(
   // The expected hash is unknown for a snapshot that has lost rows.
   const isComplete = snapshot.loss === undefined;
   const { statusHash, rows: recordedRows } = original?.summary ?? summary;
-  if (isComplete && (total !== recordedRows.total || originalStatusHash.value() !== statusHash)) {
+  if (isComplete && (originalRowCount !== recordedRows.total || originalStatusHash.value() !== statusHash)) {
     throw restoreMismatchError(
       summary.id,
-      `its status hash is ${originalStatusHash.value()} with ${total} rows, not ${statusHash} with ${recordedRows.total}`,
+      `its status hash is ${originalStatusHash.value()} with ${originalRowCount} rows, not ${statusHash} with ${recordedRows.total}`,
     );
   }
   if (revisionAfterBump !== undefined && !buckets.some(({ name }) => isMetaBucket(name)))
@@ -139,7 +140,7 @@ async function tallyKeyRows(
   loadTable: LoadTable,
   planner?: BoltPlanner,
 ): Promise<RowTotals> {
-  const rows = new StatusHash();
+  const rowsHash = new StatusHash();
   const totals = { count: 0, bytes: 0, lastMain: 0 };
   for await (const { count, main, tombstone, length, crc } of iterateLiveRows(chunks, loadTable)) {
     for (let i = 0; i < count; i++) {
@@ -147,13 +148,13 @@ async function tallyKeyRows(
       const size = length[i]!;
       if (size < keySize) throw rowMismatchError('of its rows', i);
       planner?.addRow(keySize, size - keySize);
-      rows.addRowByCrc(crc[i]!, size);
+      rowsHash.addRowByCrc(crc[i]!, size);
       totals.bytes += size;
       totals.count++;
       totals.lastMain = main[i]!;
     }
   }
-  return { ...totals, crc: rows.value() };
+  return { ...totals, crc: rowsHash.value() };
 }
 
 export function restoreMismatchError(snapshot: string, problem: string): SnapshotOperationError {

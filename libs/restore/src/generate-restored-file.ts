@@ -22,7 +22,7 @@ import {
   SnapshotOperationError,
   RowChunks,
 } from '@etcd-kloset/snapshot-io';
-import { requireBumpable } from './bump-revision.ts';
+import { requireNotOpaqueForBump } from './bump-revision.ts';
 import { isKeyBucket, planFileLayout, restoreMismatchError } from './file-layout.ts';
 import { isLeaseBucket, type GuessedLease } from './lease-rows.ts';
 import { MAX_PARTS_IN_FLIGHT } from './pipelined-file-writer.ts';
@@ -74,7 +74,7 @@ export async function planRestoredFile(
   work: ChunkWork,
   { bumpRevision = 0 }: FileOptions = {},
 ): Promise<RestoredFile> {
-  if (bumpRevision !== 0) requireBumpable(snapshot.summary);
+  if (bumpRevision !== 0) requireNotOpaqueForBump(snapshot.summary);
   if (snapshot.summary.encoding === 'opaque' && (snapshot.loss?.rows ?? 0) > 0) {
     throw new SnapshotOperationError(
       'restore.opaque',
@@ -103,12 +103,12 @@ async function planFileFromRows(
     const chunk = await openChunk(digest);
     otherBuckets.push(...decodeBucketsPayload(chunk.index, chunk.values));
   }
-  if (snapshot.loss !== undefined) otherBuckets.push(...listEmptyBuckets(snapshot, otherBuckets));
-  const ownLeases = otherBuckets.find(({ name }) => isLeaseBucket(name))?.rows ?? [];
+  if (snapshot.loss !== undefined) otherBuckets.push(...buildEmptyBucketsForLostOnes(snapshot, otherBuckets));
+  const backedUpLeaseRows = otherBuckets.find(({ name }) => isLeaseBucket(name))?.rows ?? [];
   const { rowChunks, leases } =
     snapshot.original === undefined
       ? { rowChunks: snapshot.map.rowChunks, leases: undefined }
-      : await selectRowsAndLeasesToRestore(snapshot, ownLeases, loadTable);
+      : await selectRowsAndLeasesToRestore(snapshot, backedUpLeaseRows, loadTable);
   const map = { ...snapshot.map, rowChunks };
   const fileLayout = await planFileLayout(
     { ...snapshot, map },
@@ -165,7 +165,10 @@ async function planFileFromRows(
 }
 
 /** Returns an empty bucket for each lost one, because etcd does not start without its buckets. */
-function listEmptyBuckets({ summary }: OpenedSnapshot, otherBuckets: readonly PlainBucket[]): PlainBucket[] {
+function buildEmptyBucketsForLostOnes(
+  { summary }: OpenedSnapshot,
+  otherBuckets: readonly PlainBucket[],
+): PlainBucket[] {
   const bucketNames = new Set(otherBuckets.map(({ name }) => Buffer.from(name).toString('latin1')));
   return summary.buckets
     .map(({ name, sequence }) => ({

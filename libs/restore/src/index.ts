@@ -7,8 +7,8 @@ export {
 } from './attachments/restore-host-files.ts';
 export { type AttachedFile, readAttachments } from './attachments/read-attachments.ts';
 export { buildStaticPodArchive } from './attachments/static-pod-archive.ts';
-export { requireNoConflicts, writeAttachments } from './attachments/write-attachments.ts';
-export { buildBumpedRow, requireBumpable } from './bump-revision.ts';
+export { requireAttachmentPathsFree, writeAttachments } from './attachments/write-attachments.ts';
+export { buildBumpedRow, requireNotOpaqueForBump } from './bump-revision.ts';
 export { OWN_PREFIX } from './data-dir/target-folder.ts';
 export {
   computeClusterId,
@@ -21,7 +21,7 @@ export {
   checkDataDirOptions,
   type DataDirPlan,
   type FileRestorePlan,
-  planDataDir,
+  planDataDirRestore,
   planFileRestore,
   requireCompatibleTool,
   resolveRestoreOptions,
@@ -29,7 +29,7 @@ export {
 } from './data-dir/plan-data-dir.ts';
 export {
   type DatabaseFile,
-  restoreArguments,
+  buildEtcdutlRestoreArguments,
   restoreFileToDataDir,
   restoreToDataDir,
 } from './data-dir/restore-to-data-dir.ts';
@@ -49,7 +49,7 @@ export {
   parseAlarm,
   type StoredAlarm,
   parseLeaseTtls,
-  readStoredLeases,
+  readStoredLeaseTtls,
   readStoredMembers,
   type StoredState,
   readAlarmsAndAuthState,
@@ -57,8 +57,8 @@ export {
 } from './data-dir/read-members-and-alarms.ts';
 export {
   type AuthState,
-  hasLiveUsers,
-  isRejectedUser,
+  matchesLiveAuthRevision,
+  isAuthOrPermissionError,
   type LiveAuthState,
   readFileAuthState,
   readLiveAuthState,
@@ -80,17 +80,17 @@ export { formatRecoverySheet } from './instructions/recovery-sheet.ts';
 export {
   type RestorePointChoice,
   restorePointArguments,
-  buildStoreDescriptionArguments,
+  buildStoreAndKeyArguments,
   type StoreDescription,
 } from './instructions/command-arguments.ts';
 export { type GuessedLease, LEASE_SECONDS, buildLeaseRow } from './lease-rows.ts';
 export {
   deriveSnapshotAtRevision,
-  findNameAmbiguity,
+  findAmbiguousLatestWarning,
   openSnapshot,
   describeSnapshotOrigin,
   extendToRevision,
-  requireUnambiguousName,
+  requireUnambiguousLatest,
   requireRevisionInSnapshot,
   type RevisionRange,
   getRevisionRange,
@@ -100,14 +100,14 @@ export {
   describeVerification,
   determineVerificationStatus,
   formatLeaseWarning,
-  restorePointNotes,
+  listRestorePointNotes,
   encryptionNotes,
   listAttachmentNotes,
-  requireNoMismatch,
+  requireNoHashMismatch,
   restoreWarnings,
   listAlarmAndAuthWarnings,
 } from './restore-notices.ts';
-export { requireFreeOutput, type RestoredTo, restoreToFile } from './restore-to-file.ts';
+export { requireOutputDoesNotExist, type RestoredTo, restoreToFile } from './restore-to-file.ts';
 export { planRestoredFile } from './generate-restored-file.ts';
 export { computeExpectedHashKV } from './restored-hash-kv.ts';
 export {
@@ -136,7 +136,7 @@ export {
 } from './thaw/estimate.ts';
 export {
   type Amount,
-  listRecordChunks,
+  listChunksNeededByRecord,
   listSnapshotChunks,
   listChunksToRead,
   type ColdChunk,
@@ -150,6 +150,6 @@ export { type AskedThaw, requireThawable, thaw, waitUntilThawed } from './thaw/t
 export {
   createPlaintextFolder,
   removeLeftovers,
-  removePlaintextFolders,
+  removeAbandonedPlaintextFolders,
   withPlaintextFolder,
 } from './temporary-plaintext.ts';

@@ -6,7 +6,7 @@ import {
   KlosetStoreError,
   iterateLiveRows,
   markLive,
-  resolveSnapshot,
+  readSnapshotWithRepairs,
   readSummary,
   type SnapshotSummary,
   type Store,
@@ -14,7 +14,7 @@ import {
   withLiveMap,
   readSegmentHeaders,
   LEASE_LOOKBACK_MS,
-  readSegmentsAfter,
+  readSegmentsAfterSnapshot,
   SKEW_MS,
   type StoredSegment,
   parseIdTime,
@@ -43,8 +43,8 @@ export async function openSnapshot(
   clusterName?: string,
 ): Promise<OpenedSnapshot> {
   const foundSnapshot = await findSnapshot(store, ring, reference, clusterName);
-  const snapshot = { cluster: foundSnapshot.cluster, ...(await resolveSnapshot(foundSnapshot)) };
-  if (reference === 'latest') await requireUnambiguousName(snapshot);
+  const snapshot = { cluster: foundSnapshot.cluster, ...(await readSnapshotWithRepairs(foundSnapshot)) };
+  if (reference === 'latest') await requireUnambiguousLatest(snapshot);
   return snapshot;
 }
 
@@ -53,7 +53,7 @@ export async function openSnapshot(
  *
  * @throws KlosetStoreError `snapshot.ambiguous`
  */
-export async function requireUnambiguousName({
+export async function requireUnambiguousLatest({
   cluster,
   summary,
 }: Omit<OpenedSnapshot, 'map'>): Promise<void> {
@@ -98,12 +98,12 @@ export async function requireUnambiguousName({
   });
 }
 
-/** Returns the refusal of {@link requireUnambiguousName} as a warning, for commands that continue anyway. */
-export async function findNameAmbiguity(
+/** Returns the refusal of {@link requireUnambiguousLatest} as a warning, for commands that continue anyway. */
+export async function findAmbiguousLatestWarning(
   snapshot: Pick<OpenedSnapshot, 'cluster' | 'summary'>,
 ): Promise<string | undefined> {
   try {
-    await requireUnambiguousName(snapshot);
+    await requireUnambiguousLatest(snapshot);
     return undefined;
   } catch (error) {
     if (error instanceof KlosetStoreError && error.code === 'snapshot.ambiguous') return error.message;
@@ -210,7 +210,7 @@ export async function deriveSnapshotAtRevision(
   if (revision === getRevisionRange(summary).to) return snapshot;
   const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
   const yieldIfDue = createEventLoopYielder(signal);
-  let total = 0;
+  let rowCount = 0;
   let lastRevision = 0;
   reading: for await (const block of iterateLiveRows(map.rowChunks, createTableLoader(cluster, map.tables))) {
     await yieldIfDue();
@@ -218,7 +218,7 @@ export async function deriveSnapshotAtRevision(
       if (block.main[i]! > revision) break reading;
       markLive(rowTrackers[block.chunk[i]!]!, block.index[i]!, block.length[i]!);
       lastRevision = block.main[i]!;
-      total++;
+      rowCount++;
     }
   }
   return {
@@ -227,7 +227,7 @@ export async function deriveSnapshotAtRevision(
     summary: {
       ...summary,
       revision: Math.max(lastRevision, summary.compactRevision),
-      rows: { ...summary.rows, total },
+      rows: { ...summary.rows, total: rowCount },
     },
     map: { ...map, rowChunks: rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) },
     original: { summary, map },
@@ -244,7 +244,7 @@ async function replayForRestore(
   revision: number,
   signal: AbortSignal | undefined,
 ): Promise<OpenedSnapshot> {
-  const segments = await readSegmentsAfter(snapshot.cluster, snapshot.summary, signal);
+  const segments = await readSegmentsAfterSnapshot(snapshot.cluster, snapshot.summary, signal);
   const { state, replayed } = await replayChangeLog(snapshot, revision, {
     segments,
     maxHeldBytes: MAX_HELD_BYTES,
@@ -268,14 +268,14 @@ async function readLeaseTtlsBefore(
   signal: AbortSignal | undefined,
 ): Promise<ReadonlyMap<bigint, number>> {
   const takenAtMs = Date.parse(summary.time);
-  const ownSegments: StoredSegment[] = [];
+  const sameClusterSegments: StoredSegment[] = [];
   for await (const segment of readSegmentHeaders(
     cluster,
     new Date(Math.max(1, takenAtMs - LEASE_LOOKBACK_MS)),
     signal,
   )) {
     if (parseIdTime(segment.id).getTime() > takenAtMs + SKEW_MS) break;
-    if (segment.etcdCluster === summary.etcd.clusterId) ownSegments.push(segment);
+    if (segment.etcdCluster === summary.etcd.clusterId) sameClusterSegments.push(segment);
   }
-  return collectLeaseTtls(ownSegments, revision);
+  return collectLeaseTtls(sameClusterSegments, revision);
 }

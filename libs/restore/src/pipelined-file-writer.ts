@@ -29,12 +29,12 @@ export class PipelinedFileWriter {
   async add(part: Buffer): Promise<void> {
     this.#gathered.push(part);
     this.bytes += part.length;
-    if (this.#gathered.length === PARTS_PER_WRITE) await this.#write();
+    if (this.#gathered.length === PARTS_PER_WRITE) await this.#startNextWrite();
   }
 
   /** Waits until everything is on disk. */
   async finish(): Promise<void> {
-    await this.#write();
+    await this.#startNextWrite();
     await this.waitForPendingIo();
     await this.#handle.sync();
   }
@@ -46,9 +46,9 @@ export class PipelinedFileWriter {
   }
 
   /** Waits for the previous write, then starts writing the gathered parts. */
-  async #write(): Promise<void> {
+  async #startNextWrite(): Promise<void> {
     await this.#pendingWrite;
-    if (this.#bytesSubmitted - this.#flushed >= FLUSH_BYTES) await this.#flush();
+    if (this.#bytesSubmitted - this.#flushed >= FLUSH_BYTES) await this.#startNextFlush();
     this.#pendingWrite = writeAll(this.#handle, this.#gathered, this.#bytesSubmitted);
     // A failure is thrown when this promise is awaited before the next write.
     this.#pendingWrite.catch(() => undefined);
@@ -60,7 +60,7 @@ export class PipelinedFileWriter {
    * Awaits the previous flush first. The system reports a write-back error only once, so no result may be
    * dropped.
    */
-  async #flush(): Promise<void> {
+  async #startNextFlush(): Promise<void> {
     await this.#flushing;
     this.#flushed = this.#bytesSubmitted;
     this.#flushing = this.#handle.datasync();

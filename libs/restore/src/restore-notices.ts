@@ -29,7 +29,7 @@ export function restoreWarnings(
 }
 
 /** Explains which parts of a restore come from the base snapshot instead of the requested revision. */
-export function restorePointNotes({
+export function listRestorePointNotes({
   summary,
   original,
   keySubset,
@@ -104,7 +104,7 @@ export function describeVerification(
  *
  * @throws SnapshotOperationError `restore.not-equal`
  */
-export function requireNoMismatch(verification: Verification | undefined, revision: number): void {
+export function requireNoHashMismatch(verification: Verification | undefined, revision: number): void {
   if (verification?.status !== 'mismatch') return;
   throw new SnapshotOperationError('restore.not-equal', describeVerification(verification, revision), {
     advice: '`etcd-kloset restore` writes this restore point with a warning, if you need it anyway.',

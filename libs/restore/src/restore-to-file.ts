@@ -13,7 +13,7 @@ import {
 import { PipelinedFileWriter } from './pipelined-file-writer.ts';
 import { formatLeaseWarning, describeVerification, determineVerificationStatus } from './restore-notices.ts';
 import { type FileOptions, planRestoredFile } from './generate-restored-file.ts';
-import { isPrepared } from './rows-for-revision-or-prefix.ts';
+import { hasPreparedRowsAndLeases } from './rows-for-revision-or-prefix.ts';
 import { syncFolder } from './symlink-safe-folders.ts';
 import { hasTemporarySuffix, newTemporarySuffix, removeLeftovers } from './temporary-plaintext.ts';
 
@@ -64,21 +64,21 @@ async function writeRestoredFile(
   { signal, bumpRevision = 0, ...observer }: RestoreToFileOptions,
 ): Promise<RestoredTo> {
   const file = path.resolve(output);
-  await requireFreeOutput(file);
+  await requireOutputDoesNotExist(file);
   // Earlier releases named their partial files differently, so those are recognised only by this output's name.
-  const isPartial = (name: string): boolean =>
+  const isPartialFileName = (name: string): boolean =>
     (name.startsWith(`${path.basename(file)}.partial-`) && /-[0-9a-f]{8}$/.test(name)) ||
     (name.includes('.partial-') && hasTemporarySuffix(name));
-  await removeLeftovers(path.dirname(file), isPartial, observer);
+  await removeLeftovers(path.dirname(file), isPartialFileName, observer);
   raiseMmapThreshold();
   const temporaryFile = `${file}.partial-${newTemporarySuffix()}`;
   let handle: FileHandle | undefined;
-  let writes: PipelinedFileWriter | undefined;
+  let writer: PipelinedFileWriter | undefined;
   try {
     const cluster = abortableCluster(snapshot.cluster, signal);
     const restoredFile = await planRestoredFile({ ...snapshot, cluster }, work, { bumpRevision });
     const { statusHash, revision, leasesMade } = restoredFile;
-    if (restoredFile.guessedLeases.length > 0 && !isPrepared(snapshot))
+    if (restoredFile.guessedLeases.length > 0 && !hasPreparedRowsAndLeases(snapshot))
       observer.warn?.(formatLeaseWarning(restoredFile.guessedLeases));
     const verification = await determineVerificationStatus(snapshot);
     // The proof of a snapshot is already part of `restoreWarnings`.
@@ -88,25 +88,25 @@ async function writeRestoredFile(
       );
     handle = await open(temporaryFile, 'wx', 0o600);
     const progress = throttleProgress(observer);
-    writes = new PipelinedFileWriter(handle);
+    writer = new PipelinedFileWriter(handle);
     const parts = restoredFile.parts();
     let step = await parts.next();
     for (; step.done !== true; step = await parts.next()) {
       signal?.throwIfAborted();
-      await writes.add(step.value);
-      progress({ stage: 'restore', bytes: writes.bytes, expected: restoredFile.size });
+      await writer.add(step.value);
+      progress({ stage: 'restore', bytes: writer.bytes, expected: restoredFile.size });
     }
-    await writes.finish();
+    await writer.finish();
     await handle.close();
     handle = undefined;
-    await publishFile(temporaryFile, file);
+    await renameWithoutOverwrite(temporaryFile, file);
     const { sha256 } = step.value;
-    return { file, size: writes.bytes, sha256, statusHash, revision, bumpRevision, leasesMade, verification };
+    return { file, size: writer.bytes, sha256, statusHash, revision, bumpRevision, leasesMade, verification };
   } catch (error) {
-    await writes?.waitForPendingIo().catch(() => undefined);
+    await writer?.waitForPendingIo().catch(() => undefined);
     await handle?.close().catch(() => undefined);
     await unlink(temporaryFile).catch(() => undefined);
-    throw outputError(file, error);
+    throw translateOutputError(file, error);
   }
 }
 
@@ -127,10 +127,10 @@ function raiseMmapThreshold(): void {
  *
  * @throws SnapshotOperationError `restore.output-exists`, `restore.output-failed`
  */
-export async function requireFreeOutput(file: string): Promise<void> {
+export async function requireOutputDoesNotExist(file: string): Promise<void> {
   const stats = await stat(file).catch((error: unknown) => {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw outputError(file, error);
+    throw translateOutputError(file, error);
   });
   if (stats !== undefined) throw outputExistsError(file);
 }
@@ -139,7 +139,7 @@ export async function requireFreeOutput(file: string): Promise<void> {
 const NO_HARD_LINKS = ['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS'];
 
 /** Gives the file its final name without overwriting another file, and makes the name durable. */
-async function publishFile(partial: string, file: string): Promise<void> {
+async function renameWithoutOverwrite(partial: string, file: string): Promise<void> {
   try {
     await link(partial, file);
     await unlink(partial);
@@ -147,13 +147,13 @@ async function publishFile(partial: string, file: string): Promise<void> {
     const { code } = error as NodeJS.ErrnoException;
     // Without hard links, fall back to a check followed by a rename, which leaves a small race.
     if (!NO_HARD_LINKS.includes(code ?? '')) throw error;
-    await requireFreeOutput(file);
+    await requireOutputDoesNotExist(file);
     await rename(partial, file);
   }
   await syncFolder(path.dirname(file));
 }
 
-function outputError(file: string, error: unknown): unknown {
+function translateOutputError(file: string, error: unknown): unknown {
   const { code } = error as NodeJS.ErrnoException;
   switch (code) {
     case 'ENOSPC':

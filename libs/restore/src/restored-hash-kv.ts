@@ -11,7 +11,7 @@ import {
   createKeyHasher,
   LENGTH,
   MAIN,
-  openPrivateFile,
+  openAnonymousTempFile,
   ROW_F64,
   ROW_U32,
   RowLog,
@@ -54,20 +54,23 @@ export async function computeExpectedHashKV(
 ): Promise<RestoredHashKV> {
   const { summary } = snapshot;
   if (summary.encoding === 'opaque') throw opaqueSnapshotError(summary.id);
-  const log = new RowLog({ openSpill: () => openPrivateFile(tmpdir()) });
+  const log = new RowLog({ openSpill: () => openAnonymousTempFile(tmpdir()) });
   const threads = new WorkerThreads(2, 1);
   try {
     const seed = randomBytes(16);
-    const lastMain = await gatherRows(snapshot, threads, seed, log, signal);
-    const end = snapshot.keySubset === undefined ? lastMain : Math.max(lastMain, summary.revision);
-    const revisionAfterBump = bumpRevision === 0 ? 0 : computeBumpedRevision(end, bumpRevision);
-    if (revisionAfterBump !== 0 || end > lastMain) addBumpedRow(log, Math.max(revisionAfterBump, end), seed);
+    const lastRowRevision = await appendSnapshotRowsToLog(snapshot, threads, seed, log, signal);
+    const revisionBeforeBump =
+      snapshot.keySubset === undefined ? lastRowRevision : Math.max(lastRowRevision, summary.revision);
+    const revisionAfterBump =
+      bumpRevision === 0 ? 0 : computeBumpedRevision(revisionBeforeBump, bumpRevision);
+    if (revisionAfterBump !== 0 || revisionBeforeBump > lastRowRevision)
+      appendRevisionBumpRow(log, Math.max(revisionAfterBump, revisionBeforeBump), seed);
     const rows = new RowRuns(log);
     if (log.count > 0) rows.add(0, log.count);
     // An etcd that was never written to is at revision 1.
     const revision = Math.max(
       1,
-      snapshot.loss === undefined ? summary.revision : lastMain,
+      snapshot.loss === undefined ? summary.revision : lastRowRevision,
       revisionAfterBump,
     );
     const compactRevision = Math.max(summary.compactRevision, revisionAfterBump);
@@ -80,7 +83,7 @@ export async function computeExpectedHashKV(
 }
 
 /** @returns the main revision of the last row */
-async function gatherRows(
+async function appendSnapshotRowsToLog(
   snapshot: OpenedSnapshot,
   threads: WorkerThreads,
   seed: Uint8Array,
@@ -94,7 +97,7 @@ async function gatherRows(
     createChunkReader(snapshot, (chunk) => threads.hashKeys({ chunk, seed })),
     (openedChunk) => openedChunk.hashes,
   );
-  let lastMain = 0;
+  let lastRowRevision = 0;
   for await (const block of iterateLiveRows(map.rowChunks, createTableLoader(cluster, map.tables))) {
     await yieldIfDue();
     for (let i = 0; i < block.count; i++) {
@@ -104,7 +107,7 @@ async function gatherRows(
         throw rowMismatchError(map.rowChunks[chunk]!.digest, block.index[i]!);
       const { batch, index } = log.append();
       const u32Offset = index * ROW_U32;
-      batch.f64[index * ROW_F64 + MAIN] = lastMain = block.main[i]!;
+      batch.f64[index * ROW_F64 + MAIN] = lastRowRevision = block.main[i]!;
       batch.u32[u32Offset + SUB] = block.sub[i]!;
       batch.u32[u32Offset + LENGTH] = block.length[i]!;
       batch.u32[u32Offset + CRC] = block.crc[i]!;
@@ -114,10 +117,10 @@ async function gatherRows(
       hashes.markRowConsumed(chunk);
     }
   }
-  return lastMain;
+  return lastRowRevision;
 }
 
-function addBumpedRow(log: RowLog, revision: number, seed: Uint8Array): void {
+function appendRevisionBumpRow(log: RowLog, revision: number, seed: Uint8Array): void {
   const { key } = buildBumpedRow(revision);
   const hasher = createKeyHasher(seed);
   hasher.hash(key, 0, 0);

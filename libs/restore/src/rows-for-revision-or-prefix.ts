@@ -15,7 +15,7 @@ import {
   type OpenedSnapshot,
   type Verification,
 } from '@etcd-kloset/snapshot-io';
-import { readSmallBuckets } from './data-dir/read-members-and-alarms.ts';
+import { readNonKeyBuckets } from './data-dir/read-members-and-alarms.ts';
 import { determineVerificationStatus } from './restore-notices.ts';
 import { type GuessedLease, isLeaseBucket, KeyLeases, type LeaseRows } from './lease-rows.ts';
 
@@ -50,13 +50,15 @@ export async function prepareRowsAndLeases(
   if (original === undefined)
     return { snapshot, guessedLeases: [], verification: await determineVerificationStatus(snapshot) };
   const abortableSnapshot = { ...snapshot, cluster: abortableCluster(snapshot.cluster, signal) };
-  const ownLeases =
-    (await readSmallBuckets(abortableSnapshot)).find(({ name }) => isLeaseBucket(name))?.rows ?? [];
-  const { visit, finish } = createRowSelector(snapshot, ownLeases);
+  const snapshotLeaseRows =
+    (await readNonKeyBuckets(abortableSnapshot)).find(({ name }) => isLeaseBucket(name))?.rows ?? [];
+  const { visit, finish } = createRowSelector(snapshot, snapshotLeaseRows);
   // The hashes cover all keys, so a restore of one prefix needs a pass of its own.
-  const sharesPass = verify !== undefined && keySubset === undefined;
-  const verification = await (sharesPass ? verify(visit) : determineVerificationStatus(snapshot));
-  if (!sharesPass)
+  const selectsRowsWhileVerifying = verify !== undefined && keySubset === undefined;
+  const verification = await (selectsRowsWhileVerifying
+    ? verify(visit)
+    : determineVerificationStatus(snapshot));
+  if (!selectsRowsWhileVerifying)
     await forEachKeyRow(
       abortableSnapshot,
       createTableLoader(abortableSnapshot.cluster, snapshot.map.tables),
@@ -69,7 +71,7 @@ export async function prepareRowsAndLeases(
 }
 
 /** Whether {@link prepareRowsAndLeases} has returned this snapshot, so that its caller knows the guessed leases. */
-export function isPrepared({ map }: OpenedSnapshot): boolean {
+export function hasPreparedRowsAndLeases({ map }: OpenedSnapshot): boolean {
   return preparedStates.has(map);
 }
 
@@ -88,17 +90,17 @@ const NO_KEY = new Uint8Array(0);
  * values.
  *
  * @param snapshot the result of `deriveSnapshotAtRevision` or `narrowToPrefix`
- * @param ownLeases the backed-up rows of the bucket `lease`
+ * @param snapshotLeaseRows the backed-up rows of the bucket `lease`
  * @throws KlosetStoreError
  */
 export async function selectRowsAndLeasesToRestore(
   snapshot: OpenedSnapshot,
-  ownLeases: readonly PlainBucketRow[],
+  snapshotLeaseRows: readonly PlainBucketRow[],
   loadTable: LoadTable,
 ): Promise<DerivedState> {
   const preparedState = preparedStates.get(snapshot.map);
   if (preparedState !== undefined) return preparedState;
-  const { visit, finish } = createRowSelector(snapshot, ownLeases);
+  const { visit, finish } = createRowSelector(snapshot, snapshotLeaseRows);
   await forEachKeyRow(snapshot, loadTable, visit);
   return finish();
 }
@@ -106,11 +108,11 @@ export async function selectRowsAndLeasesToRestore(
 /** `finish` must be called after `visit` has received every row, in revision order. */
 function createRowSelector(
   snapshot: OpenedSnapshot,
-  ownLeases: readonly PlainBucketRow[],
+  snapshotLeaseRows: readonly PlainBucketRow[],
 ): { readonly visit: KeyRowVisitor; readonly finish: () => DerivedState } {
   const { map, keySubset, original } = snapshot;
   const compactedUpTo = findLaterCompactRevision(snapshot) ?? 0;
-  const leases = new KeyLeases(ownLeases, snapshot.leaseTtls);
+  const leases = new KeyLeases(snapshotLeaseRows, snapshot.leaseTtls);
   const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
   /** Tracks the newest row of each key up to the compaction, by the row's position across all chunks. */
   const compactedKeys = new LiveKeys(undefined, compactedUpTo === 0 ? 0 : original?.summary.rows.total);

@@ -8,7 +8,7 @@ import {
 } from '@etcd-kloset/snapshot-io';
 import { deriveSnapshotAtRevision, openSnapshot } from './opened-snapshot.ts';
 import { type FileOptions, planRestoredFile, type RestoredFile } from './generate-restored-file.ts';
-import { requireNoMismatch } from './restore-notices.ts';
+import { requireNoHashMismatch } from './restore-notices.ts';
 
 /** A restored snapshot file as a stream, for a caller that sends or stores the bytes itself. */
 export interface SnapshotStream {
@@ -80,14 +80,14 @@ export async function streamOpenedSnapshot(
   try {
     signal?.throwIfAborted();
     const snapshot = await openRestorePoint();
-    requireNoMismatch(await snapshot.verify?.(), snapshot.summary.revision);
+    requireNoHashMismatch(await snapshot.verify?.(), snapshot.summary.revision);
     const restoredFile = await unlessAborted(planRestoredFile(snapshot, threads, options), signal);
     return {
       cluster: snapshot.cluster,
       summary: snapshot.summary,
       size: restoredFile.size,
       statusHash: restoredFile.statusHash,
-      parts: copyParts(restoredFile, signal, close),
+      parts: yieldPartCopies(restoredFile, signal, close),
       close,
     };
   } catch (error) {
@@ -100,7 +100,7 @@ export async function streamOpenedSnapshot(
  * Copies each part, because `RestoredFile` reuses its buffers and a network sender cannot say when it is done
  * with one.
  */
-async function* copyParts(
+async function* yieldPartCopies(
   restored: RestoredFile,
   signal: AbortSignal | undefined,
   close: () => Promise<void>,

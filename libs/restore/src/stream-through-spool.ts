@@ -2,7 +2,7 @@ import { close, read, write } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { promisify } from 'node:util';
-import { openPrivateFile } from '@etcd-kloset/mvcc';
+import { openAnonymousTempFile } from '@etcd-kloset/mvcc';
 import { type SnapshotStream } from './stream-snapshot.ts';
 
 const [closeFile, readFile, writeFile] = [promisify(close), promisify(read), promisify(write)];
@@ -91,7 +91,7 @@ async function spoolToFile(folder: string, next: Next, onSpooled: () => void): P
   let fd: number;
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 });
-    fd = openPrivateFile(folder);
+    fd = openAnonymousTempFile(folder);
   } catch {
     return { fd: undefined, bytes: 0, after: [] };
   }

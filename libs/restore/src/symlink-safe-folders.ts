@@ -37,9 +37,9 @@ export async function chownContents(
   folder: string,
   owner: { readonly uid: number; readonly gid: number },
 ): Promise<void> {
-  await withOpenFolder(folder, async (place) => {
-    for (const name of await readdir(place)) {
-      const childPath = path.join(place, name);
+  await withOpenFolder(folder, async (descriptorPath) => {
+    for (const name of await readdir(descriptorPath)) {
+      const childPath = path.join(descriptorPath, name);
       const stats = await lstat(childPath);
       // Change the content first, so that the new owner cannot add anything to the folder while it is being
       // traversed.
@@ -50,18 +50,18 @@ export async function chownContents(
 }
 
 /** Recursively removes a file or folder if it exists. Symbolic links are not followed. */
-export async function removeTree(place: string): Promise<void> {
+export async function removeTree(targetPath: string): Promise<void> {
   try {
-    await unlink(place);
+    await unlink(targetPath);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT') return;
     // For a folder, `unlink` fails with EISDIR on Linux and with EPERM elsewhere.
     if (code !== 'EISDIR' && code !== 'EPERM') throw error;
-    await withOpenFolder(place, async (descriptorPath) => {
+    await withOpenFolder(targetPath, async (descriptorPath) => {
       for (const name of await readdir(descriptorPath)) await removeTree(path.join(descriptorPath, name));
     });
-    await rmdir(place);
+    await rmdir(targetPath);
   }
 }
 

@@ -24,9 +24,12 @@ const MAX_AGE_MS = 24 * 3_600_000;
 
 /** Returns a unique ending for the name of a temporary file or folder of this process. */
 export function newTemporarySuffix(): string {
-  return [identifyMachine(), process.pid, identifyStart(process.pid), randomBytes(3).toString('hex')].join(
-    '-',
-  );
+  return [
+    hashHostnameAndPidNamespace(),
+    process.pid,
+    hashProcessStartTime(process.pid),
+    randomBytes(3).toString('hex'),
+  ].join('-');
 }
 
 /** Creates a folder that only this user can read, whose name begins with `prefix`. */
@@ -52,11 +55,11 @@ export async function removeLeftovers(
     const leftoverPath = path.join(folder, name);
     const stats = await lstat(leftoverPath).catch(() => undefined);
     if (stats === undefined) continue;
-    const [, machine, pid, start] = SUFFIX.exec(name) ?? [];
-    const isVisible = machine === identifyMachine();
-    if (isVisible && identifyStart(Number(pid)) === start) continue;
+    const [, machineHash, pid, startTimeHash] = SUFFIX.exec(name) ?? [];
+    const isFromThisMachine = machineHash === hashHostnameAndPidNamespace();
+    if (isFromThisMachine && hashProcessStartTime(Number(pid)) === startTimeHash) continue;
     const isAbandoned =
-      stats.uid === process.geteuid?.() && (isVisible || Date.now() - stats.mtimeMs > MAX_AGE_MS);
+      stats.uid === process.geteuid?.() && (isFromThisMachine || Date.now() - stats.mtimeMs > MAX_AGE_MS);
     const isRemoved =
       isAbandoned &&
       (await removeTree(leftoverPath).then(
@@ -91,16 +94,16 @@ export async function withPlaintextFolder<Result>(
 }
 
 /** Removes the folders of {@link withPlaintextFolder} that killed processes have left. */
-export function removePlaintextFolders(observer: Observer): Promise<void> {
+export function removeAbandonedPlaintextFolders(observer: Observer): Promise<void> {
   return removeLeftovers(tmpdir(), (name) => name.startsWith(DATABASE_PREFIX), observer);
 }
 
-function identifyMachine(): string {
+function hashHostnameAndPidNamespace(): string {
   return hash('sha256', `${hostname()} ${readOrEmpty(() => readlinkSync('/proc/self/ns/pid'))}`).slice(0, 6);
 }
 
 /** Returns a short hash that distinguishes a process from a later one with the same id. Undefined if there is no such process. */
-function identifyStart(pid: number): string | undefined {
+function hashProcessStartTime(pid: number): string | undefined {
   try {
     process.kill(pid, 0);
   } catch (error) {

@@ -26,7 +26,7 @@ export function clockOffset(storeTime: Date, sentAt: number, receivedAt: number)
  * @returns the result of {@link clockOffset}
  * @throws KlosetStoreError `store.clock-skew`
  */
-export async function requireSaneClock(
+export async function requireClockInSyncWithStore(
   storage: Cluster['store']['storage'],
   now: () => Date,
 ): Promise<number> {

@@ -5,7 +5,7 @@ export {
   createEventLoopYielder,
   runWithYields,
 } from './abortable.ts';
-export { formatNames } from './archives/archive-attachments.ts';
+export { summarizeEntryNames } from './archives/archive-attachments.ts';
 export { inspectDatabaseHead, HEAD_BYTES } from './archives/database-head.ts';
 export {
   badFileError,
@@ -23,7 +23,7 @@ export {
   MAX_ATTACHED_BYTES,
   suspiciousAttachmentWarning,
   requireNoAgeIdentity,
-  requireOrdinaryFolder,
+  requireNotDataDirOrStore,
   requireWithinSizeLimit,
 } from './attachments/validate-attachments.ts';
 export {
@@ -32,7 +32,7 @@ export {
   type PresetPaths,
   listPresetPaths,
 } from './attachments/presets.ts';
-export { isSafeName } from './attachments/safe-name.ts';
+export { isSafeAttachmentName } from './attachments/safe-name.ts';
 export { SnapshotOperationError, type SnapshotOperationErrorCode, corruptSpoolError } from './errors.ts';
 export { type Observer, type Progress, throttleProgress, timeStage, type TimedStage } from './progress.ts';
 export {
@@ -65,7 +65,7 @@ export {
 } from './scan/scan-result.ts';
 export { readCompactRevision } from './scan/stream-scan.ts';
 export { shellCommand } from '@etcd-kloset/errors';
-export { MAX_CLOCK_SKEW_MS, clockOffset, requireSaneClock } from './check-clock-skew.ts';
+export { MAX_CLOCK_SKEW_MS, clockOffset, requireClockInSyncWithStore } from './check-clock-skew.ts';
 export { decryptAndDecompressChunk } from './threads/decrypt-chunk-job.ts';
 export { type DigestedStream, WorkerThreads, MIN_BYTES_FOR_HASH_THREAD } from './threads/worker-threads.ts';
 export {
@@ -86,6 +86,6 @@ export {
   type ToThread,
 } from './threads/thread-messages.ts';
 export { version } from './version.ts';
-export { crc32c, type KeyDifferences, openPrivateFile, readFully, writeFully } from '@etcd-kloset/mvcc';
+export { crc32c, type KeyDifferences, openAnonymousTempFile, readFully, writeFully } from '@etcd-kloset/mvcc';
 export { tuneGcForStreaming } from './tune-gc-for-streaming.ts';
-export { NOHUP_VARIABLE, surviveHangup } from './survive-hangup.ts';
+export { NOHUP_VARIABLE, getNohupSpawnOptions } from './survive-hangup.ts';

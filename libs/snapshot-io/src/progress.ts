@@ -53,10 +53,10 @@ export function throttleProgress({
   progress,
 }: Observer): (now: Progress & { stage: 'stream' | 'restore' }) => void {
   let lastReportMs = -Infinity;
-  return (now) => {
+  return (report) => {
     const nowMs = performance.now();
-    if (nowMs - lastReportMs < PROGRESS_EVERY_MS && now.bytes !== now.expected) return;
+    if (nowMs - lastReportMs < PROGRESS_EVERY_MS && report.bytes !== report.expected) return;
     lastReportMs = nowMs;
-    progress?.(now);
+    progress?.(report);
   };
 }

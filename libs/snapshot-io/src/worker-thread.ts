@@ -7,18 +7,18 @@ import {
   encodeBlocksPayload,
   encodeRowsPayload,
   type PrecompressedSections,
-  prependPlainBytesToFrame,
+  prependUncompressedBytesToFrame,
   type PayloadSections,
   releaseBuffer,
   encryptChunk,
   withDigest,
   type EncryptedObject,
-  splitPlainBytesFromFrame,
+  splitUncompressedBytesFromFrame,
 } from '@etcd-kloset/kloset';
 import { combineCrc32c, crc32c, readFully } from '@etcd-kloset/mvcc';
 import { SLAB_BYTES, TrailerAwareHash } from './scan/scan-result.ts';
 import { StreamScan } from './scan/stream-scan.ts';
-import { updateStreamDigest, finishStreamDigest, forgetDigests } from './threads/digest-job.ts';
+import { updateStreamDigest, finishStreamDigest, discardUnfinishedDigests } from './threads/digest-job.ts';
 import { hashChunkKeys } from './threads/key-hashes-job.ts';
 import { toTransferable, decryptAndDecompressChunk } from './threads/decrypt-chunk-job.ts';
 import { serializeError } from './threads/portable-error.ts';
@@ -91,7 +91,7 @@ function handleMessage(message: ToThread): void {
       // Close the row spill file now. Node would otherwise keep it open until the thread exits.
       scan?.close();
       scan = digest = slabs = undefined;
-      forgetDigests();
+      discardUnfinishedDigests();
       const { heapTotal, external } = process.memoryUsage();
       postToMainThread({ kind: 'resting', bytes: heapTotal + external });
       break;
@@ -115,11 +115,11 @@ function runJob(job: ThreadJob): { result: JobResult; transfer: ArrayBuffer[] } 
     case 'end-digest':
       return { result: finishStreamDigest(job), transfer: [] };
     case 'pack': {
-      const bytes = packChunk(job);
+      const bytes = packChunkForStaging(job);
       return { result: { bytes }, transfer: [bytes.buffer] };
     }
     case 'encrypt-packed':
-      return toJobResult(finishPackedChunk(job));
+      return toJobResult(convertStagedChunkToObject(job));
     case 'rows':
     case 'blocks':
       return toJobResult(createChunk(job));
@@ -139,7 +139,7 @@ function postToMainThread(message: FromThread, transfer: ArrayBuffer[] = []): vo
  * Creates a chunk in one step: reads the job's data, encodes it in columns, then compresses and encrypts it.
  */
 export function createChunk(job: ChunkJob): EncryptedObject {
-  return encryptPayload(job.target, job.kind, readPayload(job), job.level);
+  return encryptPayload(job.target, job.kind, readChunkPayloadFromSpool(job), job.level);
 }
 
 function encryptPayload(
@@ -165,7 +165,7 @@ const allocateValues = createReusableAllocator();
  *
  * @throws SnapshotOperationError `backup.spool-failed` if the data differs from the verified stream
  */
-function readPayload(job: ChunkJob): PayloadSections {
+function readChunkPayloadFromSpool(job: ChunkJob): PayloadSections {
   return job.kind === 'rows' ? readRows(job) : readBlocks(job);
 }
 
@@ -222,36 +222,36 @@ const HEAD_BYTES = 10;
 const allocate = createReusableAllocator();
 
 /** Reads a job's data, encodes it in columns, and encrypts it for staging. */
-export function packChunk({ chunk, key, aad }: PackJob): Uint8Array<ArrayBuffer> {
-  const { index, values } = readPayload(chunk);
+export function packChunkForStaging({ chunk, key, aad }: PackJob): Uint8Array<ArrayBuffer> {
+  const { index, values } = readChunkPayloadFromSpool(chunk);
   const head = Buffer.alloc(HEAD_BYTES);
   head[0] = VERSION;
   head[1] = KINDS.indexOf(chunk.kind) + 1;
   head.writeUInt32LE(index.length, 2);
   head.writeUInt32LE(index.length + values.length, 6);
   const frame = compress(values, chunk.level);
-  const packedBytes = encryptStaged(key, aad, [head, ...prependPlainBytesToFrame(index, frame)]);
+  const packedBytes = encryptStaged(key, aad, [head, ...prependUncompressedBytesToFrame(index, frame)]);
   releaseBuffer(frame);
   return packedBytes;
 }
 
 /**
- * Creates a store chunk from the output of {@link packChunk}. @throws SnapshotOperationError `staging.does-not-open`
+ * Creates a store chunk from the output of {@link packChunkForStaging}. @throws SnapshotOperationError `staging.does-not-open`
  */
-function finishPackedChunk({ bytes, key, aad, target, level }: EncryptPackedJob): EncryptedObject {
+function convertStagedChunkToObject({ bytes, key, aad, target, level }: EncryptPackedJob): EncryptedObject {
   const packedBytes = decryptStaged(key, aad, bytes, allocate) as Buffer;
   const kind =
     packedBytes.length < HEAD_BYTES || packedBytes[0] !== VERSION ? undefined : KINDS[packedBytes[1]! - 1];
   if (kind === undefined) throw unknownFormatError();
   const [indexEnd, size] = [packedBytes.readUInt32LE(2), packedBytes.readUInt32LE(6)];
   if (indexEnd > size) throw unknownFormatError();
-  const [frame, length] = [packedBytes.subarray(HEAD_BYTES), size - indexEnd];
-  const splitFrame = splitPlainBytesFromFrame(frame, [indexEnd, length]);
+  const [frame, valuesLength] = [packedBytes.subarray(HEAD_BYTES), size - indexEnd];
+  const splitFrame = splitUncompressedBytesFromFrame(frame, [indexEnd, valuesLength]);
   if (splitFrame !== undefined)
     return encryptPayload(
       target,
       kind,
-      { index: splitFrame.plain, values: { frame: splitFrame.frame, length } },
+      { index: splitFrame.plain, values: { frame: splitFrame.frame, length: valuesLength } },
       level,
     );
   const plaintext = decompressFrame(frame, size);
@@ -289,9 +289,9 @@ function unknownFormatError(cause?: unknown): SnapshotOperationError {
  * time.
  */
 function createReusableAllocator(): (bytes: number) => Buffer {
-  let allocate = Buffer.alloc(0);
+  let reusedBuffer = Buffer.alloc(0);
   return (bytes) => {
-    if (allocate.length < bytes) allocate = Buffer.allocUnsafeSlow(bytes + (bytes >>> 3));
-    return allocate.subarray(0, bytes);
+    if (reusedBuffer.length < bytes) reusedBuffer = Buffer.allocUnsafeSlow(bytes + (bytes >>> 3));
+    return reusedBuffer.subarray(0, bytes);
   };
 }

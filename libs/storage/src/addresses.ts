@@ -52,13 +52,13 @@ export function createAddressErrorFactory(example: string): AddressErrorFactory 
 /**
  * Reads the query parameters of an address. Rejects unknown, empty and repeated parameters.
  *
- * @param repeated the one parameter that may be given several times
+ * @param repeatableName the one parameter that may be given several times
  */
 export function readParameters<Name extends string>(
   url: URL,
   names: readonly Name[],
-  bad: AddressErrorFactory,
-  repeated?: Name,
+  createAddressError: AddressErrorFactory,
+  repeatableName?: Name,
 ): ReadonlyMap<Name, readonly string[]> {
   const valuesByName = new Map<Name, string[]>();
   for (const [name, value] of parseQuery(url)) {
@@ -66,14 +66,15 @@ export function readParameters<Name extends string>(
     if (knownName === undefined) {
       // Print the name only if it looks like an ordinary parameter. A pasted token is a secret.
       const shownName = /^[a-z-]{3,20}$/.test(name) ? ` ${JSON.stringify(name)}` : '';
-      throw bad(
+      throw createAddressError(
         `it has an unknown parameter${shownName}`,
         `The supported parameters are ${names.join(', ')}.`,
       );
     }
-    if (value === '') throw bad(`its ${knownName} is empty`);
+    if (value === '') throw createAddressError(`its ${knownName} is empty`);
     const previousValues = valuesByName.get(knownName) ?? [];
-    if (previousValues.length > 0 && knownName !== repeated) throw bad(`it has ${knownName} twice`);
+    if (previousValues.length > 0 && knownName !== repeatableName)
+      throw createAddressError(`it has ${knownName} twice`);
     valuesByName.set(knownName, [...previousValues, value]);
   }
   return valuesByName;
@@ -81,7 +82,7 @@ export function readParameters<Name extends string>(
 
 /** Builds the canonical form of an address. Undefined parameters are omitted. */
 export function buildCanonicalAddress(
-  place: string,
+  baseAddress: string,
   parameters: Readonly<Record<string, string | undefined>>,
 ): string {
   const query = Object.entries(parameters).flatMap(([name, value]) =>
@@ -89,14 +90,17 @@ export function buildCanonicalAddress(
       ? []
       : [`${name}=${encodeURIComponent(value).replaceAll('%3A', ':').replaceAll('%2F', '/')}`],
   );
-  return `${place}${query.length === 0 ? '' : `?${query.join('&')}`}`;
+  return `${baseAddress}${query.length === 0 ? '' : `?${query.join('&')}`}`;
 }
 
 /** Parses the `lock` parameter, such as `governance:30d` or `compliance:30d`. */
-export function parseLockTerms(text: string | undefined, bad: AddressErrorFactory): LockTerms | undefined {
+export function parseLockTerms(
+  text: string | undefined,
+  createAddressError: AddressErrorFactory,
+): LockTerms | undefined {
   if (text === undefined) return undefined;
   const match = /^(governance|compliance):([1-9][0-9]{0,4})d$/i.exec(text);
-  if (match === null) throw bad('its lock must look like governance:30d or compliance:30d');
+  if (match === null) throw createAddressError('its lock must look like governance:30d or compliance:30d');
   return { mode: match[1]!.toLowerCase() as LockTerms['mode'], days: Number(match[2]) };
 }
 

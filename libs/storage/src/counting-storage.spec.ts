@@ -1,4 +1,4 @@
-import { listInfos } from './conformance/check.ts';
+import { listObjectInfos } from './conformance/check.ts';
 import { countingStorage } from './counting-storage.ts';
 import { createLocalTestFolder } from './local/testing/local-test-folder.ts';
 
@@ -14,7 +14,7 @@ describe('countingStorage', () => {
       await storage.get('a/1', { offset: 1, length: 2 });
       await expect(storage.get('a/3')).rejects.toThrow('a/3');
       await storage.stat('a/1');
-      expect(await listInfos(storage, 'a/')).toHaveLength(2);
+      expect(await listObjectInfos(storage, 'a/')).toHaveLength(2);
       expect(await storage.folders('')).toEqual(['a']);
       await storage.delete('a/2');
       await storage.now();

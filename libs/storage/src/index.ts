@@ -38,5 +38,10 @@ export {
   withSignal,
 } from './storage-wrappers.ts';
 export { isFrozenClass, getMinimumStorageDays } from './storage-class.ts';
-export { chownFile, chownRootFiles, makeFolderForOwner, type Owner } from './local/file-ownership.ts';
+export {
+  chownFile,
+  chownRootFilesToFolderOwner,
+  createFolderInheritingOwner,
+  type Owner,
+} from './local/file-ownership.ts';
 export { type CountingStorage, countingStorage } from './counting-storage.ts';

@@ -14,7 +14,7 @@ const maxSegmentLength = 128;
 const segmentPattern = /^[a-z0-9](?:[a-z0-9._-]*[a-z0-9_-])?$/;
 
 /** Whether the text is a valid segment (the part between two slashes) of an object name. */
-export function isNameSegment(text: string): boolean {
+export function isValidNameSegment(text: string): boolean {
   return text.length <= maxSegmentLength && segmentPattern.test(text);
 }
 
@@ -24,11 +24,11 @@ export function isNameSegment(text: string): boolean {
  * dot. The limits are 128 bytes per segment and 512 in total.
  */
 export function assertObjectName(name: string): void {
-  const fault = findNameProblem(name);
-  if (fault !== undefined) {
+  const problem = findNameProblem(name);
+  if (problem !== undefined) {
     throw new StorageError(
       'storage.bad-name',
-      `${quoteForMessage(name)} cannot be the name of an object: ${fault}.`,
+      `${quoteForMessage(name)} cannot be the name of an object: ${problem}.`,
     );
   }
 }
@@ -36,11 +36,13 @@ export function assertObjectName(name: string): void {
 /** Throws `storage.bad-name` unless `prefix` is empty or a valid object name followed by a slash. */
 export function assertPrefix(prefix: string): void {
   if (prefix === '') return;
-  const fault = prefix.endsWith('/') ? findNameProblem(prefix.slice(0, -1)) : 'it does not end with a slash';
-  if (fault !== undefined) {
+  const problem = prefix.endsWith('/')
+    ? findNameProblem(prefix.slice(0, -1))
+    : 'it does not end with a slash';
+  if (problem !== undefined) {
     throw new StorageError(
       'storage.bad-name',
-      `${quoteForMessage(prefix)} cannot be the prefix of a listing: ${fault}.`,
+      `${quoteForMessage(prefix)} cannot be the prefix of a listing: ${problem}.`,
     );
   }
 }

@@ -17,32 +17,32 @@ const S3_ADVICE = 'An S3 address looks like s3://bucket/prefix?endpoint=https://
 export function recogniseOtherToolAddress(address: string): ForeignAddress | undefined {
   const [, scheme = '', remainingText = ''] = /^([a-z][a-z0-9+.-]+):(.*)$/is.exec(address) ?? [];
   const isUrl = remainingText.startsWith('//');
-  const restic = "is written in restic's notation";
+  const resticProblem = "is written in restic's notation";
   switch (scheme.toLowerCase()) {
     case '':
-      return recogniseNonFolder(address);
+      return recogniseSchemelessRemoteAddress(address);
     case 'file':
     case 'azblob':
       return undefined;
     case 's3':
       return isUrl
         ? undefined
-        : { problem: restic, equivalent: convertResticS3(remainingText), advice: S3_ADVICE };
+        : { problem: resticProblem, equivalent: convertResticS3(remainingText), advice: S3_ADVICE };
     case 'sftp':
       return isUrl
         ? undefined
-        : { problem: restic, equivalent: convertScp(remainingText), advice: SFTP_ADVICE };
+        : { problem: resticProblem, equivalent: convertScpToSftpUrl(remainingText), advice: SFTP_ADVICE };
     case 'ssh':
       return {
         problem: 'begins with ssh:, not sftp:',
-        equivalent: convertBorg(remainingText),
+        equivalent: convertBorgToSftpUrl(remainingText),
         advice: SFTP_ADVICE,
       };
     case 'local':
-      return { problem: restic, advice: 'Give the folder without local: in front.' };
+      return { problem: resticProblem, advice: 'Give the folder without local: in front.' };
     case 'azure':
       return {
-        problem: restic,
+        problem: resticProblem,
         advice: 'An Azure address looks like azblob://container/prefix?account=NAME.',
       };
     case 'b2':
@@ -53,7 +53,7 @@ export function recogniseOtherToolAddress(address: string): ForeignAddress | und
     case 'swift':
       return undefined;
     default:
-      return isUrl ? undefined : describeScp(address);
+      return isUrl ? undefined : recogniseScpAddress(address);
   }
 }
 
@@ -61,9 +61,9 @@ export function recogniseOtherToolAddress(address: string): ForeignAddress | und
  * Recognises an address that has no scheme but is not a local folder: scp notation, a mistyped URL or a Windows share.
  * A name such as `2026-01-31T10:00` stays a folder.
  */
-function recogniseNonFolder(address: string): ForeignAddress | undefined {
+function recogniseSchemelessRemoteAddress(address: string): ForeignAddress | undefined {
   const isScp = /^[^/:]+@[^/]*:/.test(address) || /^(\[|\d+\.\d+\.\d+\.\d+:|[^/:]+:[/~])/.test(address);
-  if (isScp && SCP.test(address)) return describeScp(address);
+  if (isScp && SCP.test(address)) return recogniseScpAddress(address);
   if (/^[^/]+:\/\//.test(address)) {
     return {
       problem: 'looks like a URL, but has a quote, a space or another character in its scheme',
@@ -77,8 +77,8 @@ function recogniseNonFolder(address: string): ForeignAddress | undefined {
   return undefined;
 }
 
-function describeScp(address: string): ForeignAddress | undefined {
-  const equivalentAddress = convertScp(address);
+function recogniseScpAddress(address: string): ForeignAddress | undefined {
+  const equivalentAddress = convertScpToSftpUrl(address);
   if (equivalentAddress === undefined) return undefined;
   return {
     problem: "names another machine in scp's notation",
@@ -87,7 +87,7 @@ function describeScp(address: string): ForeignAddress | undefined {
   };
 }
 
-function convertScp(address: string): string | undefined {
+function convertScpToSftpUrl(address: string): string | undefined {
   const [, server, folder = ''] = SCP.exec(address) ?? [];
   // With an @ in the path, this is more likely user:password@host.
   if (server === undefined || /[@?#]/.test(folder)) return undefined;
@@ -96,9 +96,9 @@ function convertScp(address: string): string | undefined {
 }
 
 /** Borg writes `/./` for a path below the home folder. */
-function convertBorg(rest: string): string | undefined {
-  const isPlain = /^\/\/([\w.-]+@)?[^@?#]+$/.test(rest);
-  return isPlain ? `sftp:${rest.replace(/^(\/\/[^/]+)\/\.\//, '$1/~/')}` : undefined;
+function convertBorgToSftpUrl(rest: string): string | undefined {
+  const isSafeToConvert = /^\/\/([\w.-]+@)?[^@?#]+$/.test(rest);
+  return isSafeToConvert ? `sftp:${rest.replace(/^(\/\/[^/]+)\/\.\//, '$1/~/')}` : undefined;
 }
 
 /** restic writes `s3:[http[s]://]host[:port]/bucket[/prefix]`, and uses TLS unless told otherwise. */
@@ -106,7 +106,8 @@ function convertResticS3(rest: string): string | undefined {
   const form = new RegExp(String.raw`^(https?://)?(${HOST}(?::\d+)?)/([^@?#]+)$`, 'i');
   const [, protocol = 'https://', host, bucketPath] = form.exec(rest) ?? [];
   if (host === undefined) return undefined;
-  const aws = /^s3(?:[.-]([a-z0-9-]+))?\.amazonaws\.com$/.exec(host);
-  const query = aws === null ? `endpoint=${protocol}${host}` : `region=${aws[1] ?? 'us-east-1'}`;
+  const awsHostMatch = /^s3(?:[.-]([a-z0-9-]+))?\.amazonaws\.com$/.exec(host);
+  const query =
+    awsHostMatch === null ? `endpoint=${protocol}${host}` : `region=${awsHostMatch[1] ?? 'us-east-1'}`;
   return `s3://${bucketPath!}?${query}`;
 }

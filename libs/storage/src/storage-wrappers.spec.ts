@@ -1,4 +1,4 @@
-import { listInfos, listNames } from './conformance/check.ts';
+import { listObjectInfos, listNames } from './conformance/check.ts';
 import { type LocalPlace, createLocalTestFolder } from './local/testing/local-test-folder.ts';
 import { type RetriedFailure, type RetryPolicy, withRetry } from './storage-wrappers.ts';
 import { StorageError } from './storage-error.ts';
@@ -89,7 +89,7 @@ describe('withRetry', () => {
     expect(await patient.put('a/b', Buffer.from('x'))).toBe('created');
     expect((await patient.get('a/b')).toString()).toBe('x');
     expect(await patient.stat('a/b')).toMatchObject({ size: 1 });
-    expect(await listInfos(patient, '')).toMatchObject([{ name: 'a/b' }]);
+    expect(await listObjectInfos(patient, '')).toMatchObject([{ name: 'a/b' }]);
     expect(await patient.folders('')).toEqual(['a']);
     await patient.delete('a/b');
     expect(await patient.now()).toBeInstanceOf(Date);

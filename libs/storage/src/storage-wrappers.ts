@@ -25,7 +25,7 @@ type StorageTraits = Pick<
 >;
 
 /**
- * Builds a storage wrapper that routes every request through `around`.
+ * Builds a storage wrapper that routes every request through `intercept`.
  *
  * @param getTraits returns the current underlying storage, whose features may only be known after it is
  * opened
@@ -34,7 +34,7 @@ type StorageTraits = Pick<
  */
 export function wrapStorage(
   getTraits: () => StorageTraits,
-  around: Interceptor,
+  intercept: Interceptor,
   ownMethods: Pick<Storage, 'list' | 'close'> & Partial<Pick<Storage, 'put' | 'get' | 'stat' | 'delete'>>,
 ): Storage {
   return {
@@ -49,67 +49,85 @@ export function wrapStorage(
     },
     get cold() {
       const { cold } = getTraits();
-      return cold && wrapCold(cold, around);
+      return cold && interceptColdStorageRequests(cold, intercept);
     },
     get lock() {
       const { lock } = getTraits();
-      return lock && wrapLock(lock, around);
+      return lock && interceptLockRequests(lock, intercept);
     },
     get versions() {
       const { versions } = getTraits();
-      return versions && wrapVersions(versions, around);
+      return versions && interceptVersionRequests(versions, intercept);
     },
     get lifecycle() {
       return (
         getTraits().lifecycle && {
-          rules: (options = {}) => around('stat', options, (to, request) => to.lifecycle!.rules(request)),
+          rules: (options = {}) =>
+            intercept('stat', options, (targetStorage, request) => targetStorage.lifecycle!.rules(request)),
         }
       );
     },
-    put: (name, parts, options = {}) => around('put', options, (to, request) => to.put(name, parts, request)),
+    put: (name, parts, options = {}) =>
+      intercept('put', options, (targetStorage, request) => targetStorage.put(name, parts, request)),
     get: (name, range, options = {}) =>
-      around('get', options, (to, request) => to.get(name, range, { ...options, ...request })),
-    stat: (name, options = {}) => around('stat', options, (to, request) => to.stat(name, request)),
+      intercept('get', options, (targetStorage, request) =>
+        targetStorage.get(name, range, { ...options, ...request }),
+      ),
+    stat: (name, options = {}) =>
+      intercept('stat', options, (targetStorage, request) => targetStorage.stat(name, request)),
     folders: (prefix, options = {}) =>
-      around('folders', options, (to, request) => to.folders(prefix, request)),
-    delete: (name, options = {}) => around('delete', options, (to, request) => to.delete(name, request)),
-    now: () => around('now', {}, (to) => to.now()),
+      intercept('folders', options, (targetStorage, request) => targetStorage.folders(prefix, request)),
+    delete: (name, options = {}) =>
+      intercept('delete', options, (targetStorage, request) => targetStorage.delete(name, request)),
+    now: () => intercept('now', {}, (targetStorage) => targetStorage.now()),
     ...ownMethods,
   };
 }
 
-function wrapCold(cold: ColdObjects, around: Interceptor): ColdObjects {
+function interceptColdStorageRequests(cold: ColdObjects, intercept: Interceptor): ColdObjects {
   return {
     chunkClass: cold.chunkClass,
     staysThawed: cold.staysThawed,
     isReadable: (storageClass) => cold.isReadable(storageClass),
     warmth: (name, options = {}) =>
-      around('stat', options, (to, request) => to.cold!.warmth(name, { ...options, ...request })),
+      intercept('stat', options, (targetStorage, request) =>
+        targetStorage.cold!.warmth(name, { ...options, ...request }),
+      ),
     thaw: (name, parameters, options = {}) =>
-      around('thaw', options, (to, request) => to.cold!.thaw(name, parameters, { ...options, ...request })),
+      intercept('thaw', options, (targetStorage, request) =>
+        targetStorage.cold!.thaw(name, parameters, { ...options, ...request }),
+      ),
   };
 }
 
-function wrapLock({ requestedTerms }: ObjectLock, around: Interceptor): ObjectLock {
+function interceptLockRequests({ requestedTerms }: ObjectLock, intercept: Interceptor): ObjectLock {
   return {
     requestedTerms,
-    verify: (options = {}) => around('lock', options, (to, request) => to.lock!.verify(request)),
+    verify: (options = {}) =>
+      intercept('lock', options, (targetStorage, request) => targetStorage.lock!.verify(request)),
     getLock: (name, options = {}) =>
-      around('stat', options, (to, request) => to.lock!.getLock(name, request)),
+      intercept('stat', options, (targetStorage, request) => targetStorage.lock!.getLock(name, request)),
     extend: (name, until, options = {}) =>
-      around('lock', options, (to, request) => to.lock!.extend(name, until, request)),
+      intercept('lock', options, (targetStorage, request) =>
+        targetStorage.lock!.extend(name, until, request),
+      ),
   };
 }
 
-function wrapVersions({ removed }: ObjectVersions, around: Interceptor): ObjectVersions {
+function interceptVersionRequests({ removed }: ObjectVersions, intercept: Interceptor): ObjectVersions {
   return {
-    list: (name, options = {}) => around('list', options, (to, request) => to.versions!.list(name, request)),
+    list: (name, options = {}) =>
+      intercept('list', options, (targetStorage, request) => targetStorage.versions!.list(name, request)),
     get: (name, version, options = {}) =>
-      around('get', options, (to, request) => to.versions!.get(name, version, { ...options, ...request })),
+      intercept('get', options, (targetStorage, request) =>
+        targetStorage.versions!.get(name, version, { ...options, ...request }),
+      ),
     removed:
       removed &&
       ((prefix, options = {}) =>
-        around('list', options, (to, request) => to.versions!.removed!(prefix, request))),
+        intercept('list', options, (targetStorage, request) =>
+          targetStorage.versions!.removed!(prefix, request),
+        )),
   };
 }
 
@@ -136,14 +154,14 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
         if (outcome === 'created' || triesMade === 1) return outcome;
         // An earlier attempt may have stored the object and only lost the response. Compare the bytes to find
         // out.
-        return (await hasSameBytes(name, parts, options)) ? 'created' : 'exists';
+        return (await storedObjectHasSameBytes(name, parts, options)) ? 'created' : 'exists';
       },
       list: (prefix, options = {}) => listWithRetry(prefix, options),
       close: () => storage.close(),
     },
   );
 
-  async function hasSameBytes(
+  async function storedObjectHasSameBytes(
     name: string,
     parts: Uint8Array | readonly Uint8Array[],
     options: RequestOptions,
@@ -316,7 +334,7 @@ export function withSignal(storage: Storage, signal: AbortSignal): Storage {
 
 /** Wraps a storage so that `close` waits for running operations and rejects new ones. */
 export function withCloseGuard(storage: Storage): Storage {
-  const underWay = new Set<Promise<unknown>>();
+  const runningRequests = new Set<Promise<unknown>>();
   let isClosed = false;
   const requireOpen = (): void => {
     if (isClosed)
@@ -327,11 +345,11 @@ export function withCloseGuard(storage: Storage): Storage {
     async (_operation, options, send) => {
       requireOpen();
       const runningRequest = send(storage, options);
-      underWay.add(runningRequest);
+      runningRequests.add(runningRequest);
       try {
         return await runningRequest;
       } finally {
-        underWay.delete(runningRequest);
+        runningRequests.delete(runningRequest);
       }
     },
     {
@@ -341,7 +359,7 @@ export function withCloseGuard(storage: Storage): Storage {
       },
       async close() {
         isClosed = true;
-        await Promise.allSettled(underWay);
+        await Promise.allSettled(runningRequests);
         await storage.close();
       },
     },

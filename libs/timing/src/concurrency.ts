@@ -1,18 +1,18 @@
 import { Semaphore } from './semaphore.ts';
 
 /**
- * Runs `work` for each item, at most `atOnce` items ahead of the consumer, and yields the results in the items' order.
+ * Runs `work` for each item, at most `concurrency` items ahead of the consumer, and yields the results in the items' order.
  * A failure is thrown after all running operations have settled.
  */
 export async function* mapInOrder<Item, Result>(
   items: Iterable<Item>,
-  atOnce: number,
+  concurrency: number,
   work: (item: Item) => Promise<Result>,
 ): AsyncGenerator<{ readonly item: Item; readonly result: Result }> {
   const source = items[Symbol.iterator]();
   const runningTasks: { item: Item; result: Promise<Result> }[] = [];
   const startMore = (): void => {
-    while (runningTasks.length < atOnce) {
+    while (runningTasks.length < concurrency) {
       const nextItem = source.next();
       if (nextItem.done === true) return;
       const result = work(nextItem.value);
@@ -36,11 +36,11 @@ export async function* mapInOrder<Item, Result>(
 /** Like {@link mapInOrder}, but returns all results as an array. */
 export async function mapConcurrently<Item, Result>(
   items: Iterable<Item>,
-  atOnce: number,
+  concurrency: number,
   work: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {
   const results: Result[] = [];
-  for await (const { result } of mapInOrder(items, atOnce, work)) results.push(result);
+  for await (const { result } of mapInOrder(items, concurrency, work)) results.push(result);
   return results;
 }
 

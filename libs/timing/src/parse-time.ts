@@ -73,7 +73,7 @@ export function parseFutureTime(text: string): Date {
 }
 
 function parseAbsoluteTime(input: string): Date {
-  const text = withIsoDate(input.trim().replace(/\s+/g, ' '));
+  const text = convertMonthNameDateToIso(input.trim().replace(/\s+/g, ' '));
   const match = TIME.exec(text);
   if (match === null) {
     if (/^\d{4}-\d\d-\d\d[Tt ][\d:.]+ [A-Z]{2,5}$/.test(text))
@@ -84,13 +84,13 @@ function parseAbsoluteTime(input: string): Date {
       'is not a time such as 2026-11-24T20:00:00Z, "10m ago", or 1795550400 for the seconds since 1970',
     );
   }
-  const [, date, timeOfDay, utc, hours, minutes = '00'] = match;
-  if (timeOfDay !== undefined && utc === undefined && hours === undefined)
+  const [, date, timeOfDay, utc, offsetHours, offsetMinutes = '00'] = match;
+  if (timeOfDay !== undefined && utc === undefined && offsetHours === undefined)
     throw new Error('has no time zone: add Z for UTC, or an offset such as +01:00');
-  const clock = timeOfDay?.replace(',', '.') ?? '00:00:00';
-  const seconds = clock.length === 5 ? `${clock}:00` : clock;
-  const offset = hours === undefined ? 'Z' : `${hours}:${minutes}`;
-  const time = new Date(`${date}T${seconds}${offset}`);
+  const clockTime = timeOfDay?.replace(',', '.') ?? '00:00:00';
+  const timeWithSeconds = clockTime.length === 5 ? `${clockTime}:00` : clockTime;
+  const offset = offsetHours === undefined ? 'Z' : `${offsetHours}:${offsetMinutes}`;
+  const time = new Date(`${date}T${timeWithSeconds}${offset}`);
   const day = new Date(`${date}T00:00:00Z`);
   if (Number.isNaN(time.getTime()) || Number.isNaN(day.getTime()))
     throw new Error('is not a time that exists');
@@ -100,10 +100,10 @@ function parseAbsoluteTime(input: string): Date {
 }
 
 /** Rewrites a date with a month name as `YYYY-MM-DD`. Other text is returned unchanged. */
-function withIsoDate(text: string): string {
+function convertMonthNameDateToIso(text: string): string {
   const { day, month = '', year, rest } = (RFC_2822.exec(text) ?? UNIX_DATE.exec(text))?.groups ?? {};
-  const number = MONTHS.indexOf(month.toLowerCase()) + 1;
-  return number === 0
+  const monthNumber = MONTHS.indexOf(month.toLowerCase()) + 1;
+  return monthNumber === 0
     ? text
-    : `${year!}-${String(number).padStart(2, '0')}-${day!.padStart(2, '0')} ${rest!}`;
+    : `${year!}-${String(monthNumber).padStart(2, '0')}-${day!.padStart(2, '0')} ${rest!}`;
 }

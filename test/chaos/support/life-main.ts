@@ -13,7 +13,7 @@ import {
   clusterByName,
   applyForgetPlan,
   listClusterObjects,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
   openStore,
   createOwnerRing,
   type DeletionTimings,
@@ -56,7 +56,7 @@ async function open(address: string): Promise<Store> {
 
 const stores = [await open(first), await open(second)] as const;
 const secrets = await readOwnerSecrets({ identityFiles: [identity], passphraseFiles: [] }, () => undefined);
-const ring: KeyRing = createOwnerRing(await openOwnerKeys(stores[0], secrets));
+const ring: KeyRing = createOwnerRing(await decryptMasterKeysAsOwner(stores[0], secrets));
 const printAcknowledged = (store: Store, id: string): void => {
   console.log(`${stores.indexOf(store)} ${id}`);
 };

@@ -5,7 +5,7 @@ import {
   applyForgetPlan,
   forgetSnapshot,
   listClusterObjects,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
   createOwnerRing,
   pinSnapshot,
   planForget,
@@ -245,7 +245,7 @@ export function rotateKeysOperation(two: TwoStores): Operation {
     at: 0,
     run: async ([store]) => {
       const secrets = { identities: [], passphrases: ['open sesame'] };
-      const bundle = await openOwnerKeys(store, secrets);
+      const bundle = await decryptMasterKeysAsOwner(store, secrets);
       two.ring = createOwnerRing(await rotateKeys(store, bundle));
     },
   };

@@ -10,7 +10,7 @@ import {
   listClusterObjects,
   type NeededObject,
   type DeletionTimings,
-  readPlainRecord,
+  readRecordWithoutDecrypting,
   type Store,
   tableName,
 } from '@etcd-kloset/kloset';
@@ -147,7 +147,8 @@ export class TwoStores {
 
   async readNeededObjects(at: Place, id: string): Promise<readonly NeededObject[]> {
     const known =
-      this.#needs.get(id) ?? (await readPlainRecord(this.cluster(this.sides[at].store), id)).needs;
+      this.#needs.get(id) ??
+      (await readRecordWithoutDecrypting(this.cluster(this.sides[at].store), id)).needs;
     this.#needs.set(id, known);
     return known;
   }

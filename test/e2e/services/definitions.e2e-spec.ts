@@ -21,7 +21,11 @@ import {
   readClusterDefinition,
   writeClusterDefinition,
 } from '@etcd-kloset/kloset';
-import { newDefinitionKeys, buildSignedEnvelope, parseSigningKey } from '@etcd-kloset/platform/definitions';
+import {
+  generateDefinitionKeyPair,
+  buildSignedEnvelope,
+  parseSigningKey,
+} from '@etcd-kloset/platform/definitions';
 import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
 import { clientOf } from '../support/services/api-calls.ts';
@@ -42,7 +46,7 @@ await describeWith(requireRedis(), 'the password of a cluster', (redisServer) =>
   const backups: QueuedBackup[] = [];
 
   beforeAll(async () => {
-    const pair = newDefinitionKeys();
+    const pair = generateDefinitionKeyPair();
     writeFileSync(at('signing.key'), pair.signingKey, { mode: 0o600 });
     writeFileSync(at('definitions.pub'), pair.publicKey);
     mkdirSync(at('secrets/blue'), { recursive: true });

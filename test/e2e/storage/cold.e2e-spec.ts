@@ -3,16 +3,16 @@ import { access, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { importFile } from '@etcd-kloset/backup';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { listRecordChunks, openSnapshot, planThaw, thaw, type AskedThaw } from '@etcd-kloset/restore';
+import { listChunksNeededByRecord, openSnapshot, planThaw, thaw, type AskedThaw } from '@etcd-kloset/restore';
 import {
   chunkName,
   listClusterObjects,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
   openStore,
   createOwnerRing,
   parseObjectName,
   readOwnerSecrets,
-  readPlainRecord,
+  readRecordWithoutDecrypting,
   type KeyRing,
   type Store,
 } from '@etcd-kloset/kloset';
@@ -115,7 +115,9 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
     storage = await openStorage(url());
     store = await openStore(storage);
     const files = { identityFiles: [file('identity')], passphraseFiles: [] };
-    owner = createOwnerRing(await openOwnerKeys(store, await readOwnerSecrets(files, () => undefined)));
+    owner = createOwnerRing(
+      await decryptMasterKeysAsOwner(store, await readOwnerSecrets(files, () => undefined)),
+    );
     classes = ['STANDARD_IA', 'GLACIER', 'GLACIER', 'DEEP_ARCHIVE'];
     // Each import deduplicates against the earlier chunks, even those that are frozen.
     await importMore(40);
@@ -213,7 +215,7 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
       (await listed()).filter(({ name }) => parseObjectName(name).kind === 'chunk'),
       ({ storageClass = 'STANDARD' }) => storageClass,
     );
-    const needed = listRecordChunks(await readPlainRecord(cluster, newest));
+    const needed = listChunksNeededByRecord(await readRecordWithoutDecrypting(cluster, newest));
     expect([...needed.keys()].sort()).toEqual(
       [...map.rowChunks, ...map.bucketChunks].map(({ digest }) => digest).sort(),
     );
@@ -323,7 +325,7 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
     );
     let touched = 0;
     for (const id of (await listClusterObjects(cluster)).snapshots) {
-      const needed = listRecordChunks(await readPlainRecord(cluster, id));
+      const needed = listChunksNeededByRecord(await readRecordWithoutDecrypting(cluster, id));
       if ([...needed.keys()].some((digest) => isFrozen.has(digest))) touched++;
     }
     expect(part).toMatchObject({ sound: true, problems: [], frozen: { ...plan.frozen, snapshots: touched } });
@@ -346,7 +348,10 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
     expect(young).toHaveLength(5);
     expect(still.sort()).toEqual(young.sort());
     // A retrieval requests only the frozen chunks, not those that are readable or in progress.
-    const plan = await planThaw(cluster, listRecordChunks(await readPlainRecord(cluster, after.summary.id)));
+    const plan = await planThaw(
+      cluster,
+      listChunksNeededByRecord(await readRecordWithoutDecrypting(cluster, after.summary.id)),
+    );
     expect((await thaw(storage, plan, { tier: 'bulk', days: 1 })).asked).toBe(plan.frozen.objects);
   });
 

@@ -8,7 +8,7 @@ import {
   openStore,
   putMarker,
   readSnapshot,
-  snapshotName,
+  snapshotRecordName,
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import { type BackedUpCluster } from './backed-up-cluster.ts';
@@ -72,7 +72,7 @@ async function storeAgain(
     );
     const { record, summary, map } = await readSnapshot(cluster, id);
     const copy = { ...summary, id: newTimestampedId(time), time: time.toISOString(), parent: id };
-    const object = snapshotName(cluster.id, copy.id);
+    const object = snapshotRecordName(cluster.id, copy.id);
     await storage.put(object, encryptRecord(cluster.ring, cluster.id, copy, map, record.needs));
     await utimes(path.join(folder, object), time, time);
     return copy.id;

@@ -8,14 +8,14 @@ import {
   encryptRecord,
   readSegmentOutlines,
   newTimestampedId,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
   openStore,
   createOwnerRing,
   putSegment,
   readOwnerSecrets,
   readSnapshot,
   readSummary,
-  snapshotName,
+  snapshotRecordName,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
@@ -187,7 +187,7 @@ export async function arrangeScenarios(
       { identityFiles: [identityFile], passphraseFiles: [] },
       () => undefined,
     );
-    const ring = createOwnerRing(await openOwnerKeys(store, secrets));
+    const ring = createOwnerRing(await decryptMasterKeysAsOwner(store, secrets));
     const endpoints = [endpoint];
     const arranged = new Map<string, ArrangedScenario>();
     for (const [title, arrange] of Object.entries<Arrange>(SCENARIOS)) {
@@ -247,7 +247,7 @@ async function storeChangedCopy(
   const time = new Date();
   const copy = { ...summary, id: newTimestampedId(time), time: time.toISOString(), parent: id, ...changes };
   await cluster.store.storage.put(
-    snapshotName(cluster.id, copy.id),
+    snapshotRecordName(cluster.id, copy.id),
     encryptRecord(cluster.ring, cluster.id, copy, map, record.needs),
   );
 }

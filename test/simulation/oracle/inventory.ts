@@ -7,7 +7,7 @@
 import { zstdDecompressSync } from 'node:zlib';
 import {
   decryptRecordSummary,
-  openSegment,
+  decodeAndVerifySegment,
   parseSnapshotRecord,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
@@ -80,7 +80,7 @@ export class Inventory {
     } else if (name.endsWith('-joined')) {
       this.#placements.set(object, readJoinedDirectory(bytes));
     } else if (name.startsWith('followed/') && !name.includes('/0-index/')) {
-      const segment = openSegment(store.cluster(), id, bytes);
+      const segment = decodeAndVerifySegment(store.cluster(), id, bytes);
       this.#placements.set(object, [{ id, epoch: segment.epoch, arrivedAt, needs: [] }]);
       const { timeline, seenAt } = segment;
       if (!this.pieces.has(id))
@@ -182,7 +182,7 @@ function describeSnapshot(
 
 function describeSegment(
   { writer }: StoredObject,
-  header: ReturnType<typeof openSegment>,
+  header: ReturnType<typeof decodeAndVerifySegment>,
 ): Piece | undefined {
   const {
     id,

@@ -19,11 +19,11 @@ export function buildCookieOptions(
   origin = request.headers.origin,
 ): CookieOptions {
   const parsedPublicUrl = publicUrl === undefined ? undefined : new URL(publicUrl);
-  const isKnown = parsedPublicUrl !== undefined && parsedPublicUrl.origin === origin;
+  const matchesPublicOrigin = parsedPublicUrl !== undefined && parsedPublicUrl.origin === origin;
   return {
     httpOnly: true,
     sameSite: 'strict',
     secure: request.secure || origin?.startsWith('https:') === true,
-    path: isKnown ? parsedPublicUrl.pathname.replace(/(?<=.)\/$/, '') : '/',
+    path: matchesPublicOrigin ? parsedPublicUrl.pathname.replace(/(?<=.)\/$/, '') : '/',
   };
 }

@@ -12,12 +12,12 @@ export interface Tokens {
 const ENCRYPTION = { alg: 'dir', enc: 'A256GCM' };
 
 /**
- * @param signing the API's signing key, shared by all replicas; without it, tokens are valid only in this
+ * @param signingKey the API's signing key, shared by all replicas; without it, tokens are valid only in this
  * process
  * @param purpose separates the keys, so that a token cannot be used for another purpose
  */
-export function createTokenCipher(signing: KeyObject | undefined, purpose: string): Tokens {
-  const secret = signing?.export({ format: 'der', type: 'pkcs8' }) ?? randomBytes(32);
+export function createTokenCipher(signingKey: KeyObject | undefined, purpose: string): Tokens {
+  const secret = signingKey?.export({ format: 'der', type: 'pkcs8' }) ?? randomBytes(32);
   const key = new Uint8Array(hkdfSync('sha256', secret, '', `etcd-kloset ${purpose} v1`, 32));
   return {
     encrypt: (content, endsAt) =>

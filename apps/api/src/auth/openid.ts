@@ -47,7 +47,7 @@ interface SignedIn {
 
 /** The time that a user has to complete the sign-in at the provider. */
 export const SIGN_IN_MS = 15 * 60_000;
-const ANSWER_SECONDS = 10;
+const PROVIDER_TIMEOUT_SECONDS = 10;
 
 /** @throws PlatformError `secret.unreadable` */
 export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenId | undefined {
@@ -55,7 +55,7 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
   if (provider === undefined || publicUrl === undefined) return undefined;
   const { issuer, scopes } = provider;
   const homeUrl = `${publicUrl.replace(/\/$/, '')}/`;
-  const callback = `${homeUrl}v1/session/openid/callback`;
+  const callbackUrl = `${homeUrl}v1/session/openid/callback`;
   const tokens = createTokenCipher(definitionKeys.signing, 'sign-in');
   // Fail at startup if the client secret is unreadable.
   readClientSecret(provider);
@@ -66,7 +66,7 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
         await importOpenIdClient();
       const [state, nonce, verifier] = [randomState(), randomNonce(), randomPKCECodeVerifier()];
       const url = buildAuthorizationUrl(await discoverProvider(provider), {
-        redirect_uri: callback,
+        redirect_uri: callbackUrl,
         scope: [...new Set(['openid', ...scopes])].join(' '),
         state,
         nonce,
@@ -82,22 +82,27 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
       const { state, nonce, verifier, back: returnFragment } = signInState as Record<string, string>;
       const { authorizationCodeGrant, buildEndSessionUrl } = await importOpenIdClient();
       try {
-        const [client, answer] = await callTokenEndpoint(provider, (each) =>
-          authorizationCodeGrant(each, new URL(`${callback}${search}`), {
+        const [client, tokenResponse] = await callTokenEndpoint(provider, (each) =>
+          authorizationCodeGrant(each, new URL(`${callbackUrl}${search}`), {
             expectedState: state!,
             expectedNonce: nonce!,
             pkceCodeVerifier: verifier!,
             idTokenExpected: true,
           }),
         );
-        const claims = await collectClaims(client, answer.claims()!, answer.access_token, provider);
+        const claims = await addUserInfoIfGroupsMissing(
+          client,
+          tokenResponse.claims()!,
+          tokenResponse.access_token,
+          provider,
+        );
         const [group, ...otherGroups] = listMatchingGroups(claims, config.api.openid!);
         const person = { issuer, name: chooseUserName(claims), group, otherGroups };
         log.info('A user signed in.', { ...person, subject: claims.sub });
         const signOutUrl =
           provider.signOutAtProvider && client.serverMetadata().end_session_endpoint !== undefined
             ? buildEndSessionUrl(client, {
-                id_token_hint: answer.id_token!,
+                id_token_hint: tokenResponse.id_token!,
                 post_logout_redirect_uri: homeUrl,
               }).href
             : undefined;
@@ -136,8 +141,8 @@ async function callTokenEndpoint<Result>(
     const isRejected = status === 401 || code === 'invalid_client' || code === 'unauthorized_client';
     if (!isRejected || provider.clientAuthentication !== undefined || provider.clientSecretFile === undefined)
       throw error;
-    const basic = await discoverProvider(provider, 'client_secret_basic');
-    return [basic, await request(basic)];
+    const basicAuthClient = await discoverProvider(provider, 'client_secret_basic');
+    return [basicAuthClient, await request(basicAuthClient)];
   }
 }
 
@@ -150,8 +155,8 @@ async function discoverProvider(provider: Provider, method?: Method): Promise<Co
   const secret = readClientSecret(provider);
   const authenticateWithSecret: ClientAuth = (server, ...rest) => {
     const offersPost = server.token_endpoint_auth_methods_supported?.includes('client_secret_post') === true;
-    const isPosted = method === undefined ? offersPost : method === 'client_secret_post';
-    (isPosted ? ClientSecretPost(secret) : ClientSecretBasic(secret))(server, ...rest);
+    const sendsSecretInBody = method === undefined ? offersPost : method === 'client_secret_post';
+    (sendsSecretInBody ? ClientSecretPost(secret) : ClientSecretBasic(secret))(server, ...rest);
   };
   // The configuration allows an http: issuer only on loopback.
   const execute = issuer.startsWith('http:') ? [allowInsecureRequests] : [];
@@ -162,7 +167,7 @@ async function discoverProvider(provider: Provider, method?: Method): Promise<Co
       {},
       secret === undefined ? None() : authenticateWithSecret,
       {
-        timeout: ANSWER_SECONDS,
+        timeout: PROVIDER_TIMEOUT_SECONDS,
         execute,
         [customFetch]: (url: string, request: object) => outboundFetch(url, request),
       },
@@ -173,21 +178,22 @@ async function discoverProvider(provider: Provider, method?: Method): Promise<Co
 }
 
 /** Adds the claims of the UserInfo endpoint, because some providers report groups only there. */
-async function collectClaims(
+async function addUserInfoIfGroupsMissing(
   client: Configuration,
   claims: IDToken,
   accessToken: string,
   { groupsClaim }: Provider,
 ): Promise<IDToken> {
-  const isAnswered = readClaim(claims, groupsClaim) !== undefined || hasGroupOverage(claims, groupsClaim);
-  if (isAnswered || client.serverMetadata().userinfo_endpoint === undefined) {
+  const tokenReportsGroups =
+    readClaim(claims, groupsClaim) !== undefined || hasGroupOverage(claims, groupsClaim);
+  if (tokenReportsGroups || client.serverMetadata().userinfo_endpoint === undefined) {
     return claims;
   }
   const { fetchUserInfo } = await importOpenIdClient();
   return { ...claims, ...(await fetchUserInfo(client, accessToken, claims.sub)) };
 }
 
-const LONGEST_NAME = 100;
+const MAX_USER_NAME_LENGTH = 100;
 
 /**
  * The user's name for logs and events. It always has an `@`, so it cannot collide with the name of an API
@@ -201,10 +207,10 @@ function chooseUserName({
   preferred_username: user,
 }: IDToken): string {
   if (typeof email === 'string' && email.includes('@') && isVerified !== false) {
-    return email.slice(0, LONGEST_NAME);
+    return email.slice(0, MAX_USER_NAME_LENGTH);
   }
   const name = typeof user === 'string' && user !== '' ? user : sub;
-  return (name.includes('@') ? name : `${name}@${new URL(iss).host}`).slice(0, LONGEST_NAME);
+  return (name.includes('@') ? name : `${name}@${new URL(iss).host}`).slice(0, MAX_USER_NAME_LENGTH);
 }
 
 function signInExpiredError(publicUrl: string): ApiError {

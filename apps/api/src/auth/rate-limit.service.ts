@@ -49,18 +49,18 @@ export class RateLimitService {
 
 function createLimiter(kind: string, points: number, redis: RedisHandle, redisMonitor: RedisMonitor) {
   const limiterOptions = { points, duration: MINUTE_S };
-  const memory = new RateLimiterMemory(limiterOptions);
+  const localLimiter = new RateLimiterMemory(limiterOptions);
   const sharedLimiter = new RateLimiterRedis({
     ...limiterOptions,
     storeClient: redis.client,
     keyPrefix: `${redis.prefix}:rate-limit:${kind}`,
     // Callers over the limit are rejected without a Redis command.
     inMemoryBlockOnConsumed: points,
-    insuranceLimiter: memory,
+    insuranceLimiter: localLimiter,
   });
-  return async (who: string): Promise<RateLimiterRes> => {
+  return async (callerOrAddress: string): Promise<RateLimiterRes> => {
     try {
-      return await (redisMonitor.isAvailable() ? sharedLimiter : memory).consume(who);
+      return await (redisMonitor.isAvailable() ? sharedLimiter : localLimiter).consume(callerOrAddress);
     } catch (error) {
       if (error instanceof RateLimiterRes) throw rateLimitError(points, Math.ceil(error.msBeforeNext / 1000));
       throw error;

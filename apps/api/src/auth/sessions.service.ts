@@ -21,7 +21,7 @@ export interface Session {
 export type Holder = { readonly hash: string } | Person;
 
 const COOKIE = 'etcd-kloset-session';
-const MOST_ENDED = 10_000;
+const MAX_ENDED_SESSIONS = 10_000;
 
 /**
  * Browser sessions. Each session lives in an encrypted cookie, so sessions work without Redis and cannot be
@@ -32,7 +32,7 @@ export class SessionsService {
   readonly #tokens: Tokens;
   readonly #signOutTokens: Tokens;
   /** Sessions that were signed out through this replica. Other replicas find them in Redis. */
-  readonly #endedSessions = new LRUCache<string, true>({ max: MOST_ENDED });
+  readonly #endedSessions = new LRUCache<string, true>({ max: MAX_ENDED_SESSIONS });
   readonly #boot: Boot;
   readonly #apiKeys: ApiKeysService;
   readonly #redis: RedisHandle;
@@ -89,7 +89,7 @@ export class SessionsService {
   async findSession(request: Pick<Request, 'headers'>): Promise<Session | undefined> {
     const content = await this.#readSessionCookie(request);
     const principal = content === undefined ? undefined : this.#findPrincipal(content.holder);
-    if (content === undefined || principal === undefined || (await this.#hasEnded(content.jti)))
+    if (content === undefined || principal === undefined || (await this.#isSignedOut(content.jti)))
       return undefined;
     return { principal, endsAt: content.exp * 1000 };
   }
@@ -103,10 +103,10 @@ export class SessionsService {
     const content = await this.#readSessionCookie(request);
     if (content === undefined) return undefined;
     this.#endedSessions.set(content.jti, true);
-    const name = names.endedSession(this.#redis.prefix, content.jti);
+    const endedSessionKey = names.endedSession(this.#redis.prefix, content.jti);
     // Without Redis the cookie is still cleared, but other replicas cannot learn of the revocation.
     if (!this.#redisMonitor.isAvailable()) return undefined;
-    await this.#redis.client.set(name, '1', 'EXAT', content.exp).catch(() => undefined);
+    await this.#redis.client.set(endedSessionKey, '1', 'EXAT', content.exp).catch(() => undefined);
     const encryptedToken = await this.#redis.client
       .getdel(names.signOut(this.#redis.prefix, content.jti))
       .catch(() => null);
@@ -132,7 +132,7 @@ export class SessionsService {
     return content as { readonly jti: string; readonly exp: number; readonly holder: Holder } | undefined;
   }
 
-  async #hasEnded(id: string): Promise<boolean> {
+  async #isSignedOut(id: string): Promise<boolean> {
     if (this.#endedSessions.has(id)) return true;
     if (!this.#redisMonitor.isAvailable()) return false;
     const endedCount = await this.#redis.client

@@ -12,7 +12,7 @@ import { type Job, Worker } from 'bullmq';
 import { type JobView } from '../contract/routes/backups.ts';
 import { type BackupsQueue, promoteJob } from '../queues/queues.ts';
 import { type BackupsQueueOnRedis, startBackupsQueue } from '../spec-support/backups-queue.ts';
-import { ClusterBackupQueue, MAX_UNFINISHED_BACKUPS, releaseWaitingBackups } from './cluster-backup-queue.ts';
+import { ClusterBackupQueue, MAX_UNFINISHED_BACKUPS, startUnblockedBackups } from './cluster-backup-queue.ts';
 import { assignRequestToBackup, type Dispatched } from './assign-request-to-backup.ts';
 import { describeJob } from './job-view.ts';
 
@@ -164,10 +164,10 @@ await describeWith(requireRedis(), 'a backup request', (program) => {
   it('starts when the backup that it waits for was removed', async () => {
     const first = await ask({ labels: { run: '1' } });
     const second = await ask({ labels: { run: '2' } });
-    await releaseWaitingBackups(redis, queue);
+    await startUnblockedBackups(redis, queue);
     expect(await view(second)).toMatchObject({ after: first.backup });
     await queue.remove(first.backup);
-    await releaseWaitingBackups(redis, queue);
+    await startUnblockedBackups(redis, queue);
     expect((await take())?.id).toBe(second.backup);
   });
 });

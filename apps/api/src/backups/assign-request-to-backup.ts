@@ -87,7 +87,7 @@ export async function requestBackup(
   queues: Pick<Queues, 'backups'>,
   principal: Principal,
   cluster: RegisteredCluster,
-  requested: BackupOptions,
+  backupOptions: BackupOptions,
 ): Promise<AcceptedBackup> {
   const queue = queues.backups.get(cluster.store);
   if (queue === undefined) throw noSuchStoreError(cluster);
@@ -96,7 +96,7 @@ export async function requestBackup(
     request: randomUUID(),
     cluster: cluster.name,
     requestedBy: principal.name,
-    ...requested,
+    ...backupOptions,
   });
   const job = await queue.getJob(backup);
   const view = job && (await describeJob(redis, { job, queue }));

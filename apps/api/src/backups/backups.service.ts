@@ -1,5 +1,5 @@
 import { type RedisHandle, isFinished, requestCancel } from '@etcd-kloset/jobs/internal';
-import { acknowledge, clusterByName, buildNewClusterConfirmation } from '@etcd-kloset/kloset';
+import { storeAcknowledgements, clusterByName, buildNewClusterConfirmationToken } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type Principal, type RegisteredCluster } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
@@ -105,8 +105,8 @@ export class BackupsService {
     await this.storeIndex.scanCluster(store, name);
     const { newest: newestSnapshot } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
     if (newestSnapshot === undefined) return;
-    await acknowledge(clusterByName(openedStore.store, openedStore.ring, name), [
-      buildNewClusterConfirmation(newestSnapshot.insteadOf ?? newestSnapshot.id),
+    await storeAcknowledgements(clusterByName(openedStore.store, openedStore.ring, name), [
+      buildNewClusterConfirmationToken(newestSnapshot.insteadOf ?? newestSnapshot.id),
     ]);
   }
 

@@ -13,7 +13,7 @@ import {
   type RequestJob,
   runScript,
 } from '@etcd-kloset/jobs/internal';
-import { isExtraBase } from '@etcd-kloset/kloset';
+import { isExtraBaseSnapshot } from '@etcd-kloset/kloset';
 import { labelsSchema } from '@etcd-kloset/platform';
 import { pollUntil } from '@etcd-kloset/timing';
 import { type Job } from 'bullmq';
@@ -61,7 +61,7 @@ export class ClusterBackupQueue {
       const unfinishedJobs = await this.#listUnfinished();
       for (const job of unfinishedJobs) {
         const mergedJobData = mergeRequestIntoJob(job.data, request, delayMs);
-        if (mergedJobData !== undefined && (await this.#updateUnlessTaken(job, mergedJobData)))
+        if (mergedJobData !== undefined && (await this.#tryUpdateUnstartedJob(job, mergedJobData)))
           return job.data.backup;
       }
       // Scheduled requests are exempt from the limit. They have no labels and can join a waiting backup, so they exceed
@@ -88,7 +88,7 @@ export class ClusterBackupQueue {
     const lastBackupId = await this.#readLastBackupId();
     if (lastBackupId === undefined) return;
     const [firstJob, ...laterJobs] = await this.#listUnfinishedUpTo(lastBackupId);
-    if (firstJob !== undefined) return releaseFirstBackup(firstJob, laterJobs.length > 0);
+    if (firstJob !== undefined) return scheduleFirstQueuedBackup(firstJob, laterJobs.length > 0);
     const lastJob = await jobWithState(this.#queue, lastBackupId);
     if (lastJob !== undefined && isFinished(lastJob.state))
       await releaseRunning(this.#redis, { ...this.#place, backup: lastBackupId });
@@ -100,7 +100,7 @@ export class ClusterBackupQueue {
    */
   async releaseIfFirst(job: QueuedJob): Promise<void> {
     const [firstJob] = await this.#listUnfinishedUpTo(job.data.backup);
-    if (firstJob?.id === job.id) await releaseFirstBackup(job, false);
+    if (firstJob?.id === job.id) await scheduleFirstQueuedBackup(job, false);
   }
 
   async #append(request: RequestJob, delayMs: number, previous: QueuedJob | undefined): Promise<void> {
@@ -157,7 +157,7 @@ export class ClusterBackupQueue {
     return jobs;
   }
 
-  async #updateUnlessTaken(job: QueuedJob, data: BackupJob): Promise<boolean> {
+  async #tryUpdateUnstartedJob(job: QueuedJob, data: BackupJob): Promise<boolean> {
     const key = this.#queue.toKey(job.data.backup);
     return (await runScript(this.#redis.client, UPDATE_UNLESS_TAKEN, key, [JSON.stringify(data)])) === 1;
   }
@@ -179,7 +179,7 @@ export class ClusterBackupQueue {
 }
 
 /** Starts every waiting backup in the queue whose predecessors have ended. */
-export async function releaseWaitingBackups(redis: RedisHandle, queue: BackupsQueue): Promise<void> {
+export async function startUnblockedBackups(redis: RedisHandle, queue: BackupsQueue): Promise<void> {
   for (const job of (await orRedisError(queue.getDelayed())) as (QueuedJob | undefined)[]) {
     if (job !== undefined && waitsForEarlierBackup(job))
       await new ClusterBackupQueue(redis, queue, job.data).releaseIfFirst(job);
@@ -200,7 +200,7 @@ function wasStarted(job: QueuedJob): boolean {
 }
 
 /** Lets the first queued backup of a cluster start: at once if others wait behind it, and otherwise after its jitter. */
-async function releaseFirstBackup(job: QueuedJob, othersWait: boolean): Promise<void> {
+async function scheduleFirstQueuedBackup(job: QueuedJob, othersWait: boolean): Promise<void> {
   if (wasStarted(job)) return;
   const { notBefore } = job.data;
   const delayMs = othersWait || notBefore === undefined ? 0 : Date.parse(notBefore) - Date.now();
@@ -216,9 +216,9 @@ async function releaseFirstBackup(job: QueuedJob, othersWait: boolean): Promise<
 function mergeRequestIntoJob(job: BackupJob, request: RequestJob, delayMs: number): BackupJob | undefined {
   // Retention expires a snapshot sooner if it is labelled as an extra base snapshot. Any snapshot can serve as a base,
   // so those labels are dropped when merging with a regular backup.
-  const isMixed = isExtraBase(job) !== isExtraBase(request);
+  const isOnlyOneExtraBase = isExtraBaseSnapshot(job) !== isExtraBaseSnapshot(request);
   const [jobLabels, requestLabels] = [job, request].map((each) =>
-    isMixed && isExtraBase(each) ? undefined : each.labels,
+    isOnlyOneExtraBase && isExtraBaseSnapshot(each) ? undefined : each.labels,
   );
   const existingLabels = jobLabels ?? {};
   const addedLabels = Object.entries(requestLabels ?? {}).filter(

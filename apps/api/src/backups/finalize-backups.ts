@@ -15,13 +15,13 @@ import {
 import { type Background, type Boot, startBackgroundLoop } from '@etcd-kloset/platform';
 import { type Job } from 'bullmq';
 import { type BackupsQueue, listenForFinishedJobs, type Queues } from '../queues/queues.ts';
-import { ClusterBackupQueue, releaseWaitingBackups } from './cluster-backup-queue.ts';
+import { ClusterBackupQueue, startUnblockedBackups } from './cluster-backup-queue.ts';
 
 const POLL_INTERVAL_MS = 60_000;
 /** Tolerance for the clock of Redis, which assigns the event ids. */
 const OVERLAP_MS = 60_000;
 /** Tolerance for the clocks of workers, which record when a job finished. */
-const CLOCKS_APART_MS = 10 * 60_000;
+const CLOCK_SKEW_MS = 10 * 60_000;
 /** Jobs that finished longer ago than this are no longer reconciled. */
 const LOOK_BACK_MS = 7 * 24 * 3600 * 1000;
 const BATCH = 100;
@@ -58,7 +58,7 @@ export function finalizeBackups(
     async (signal) => {
       for (const [store, queue] of queues.backups) {
         signal.throwIfAborted();
-        await releaseWaitingBackups(redis, queue);
+        await startUnblockedBackups(redis, queue);
         await finalizeMissedBackups(redis, store, queue, context);
       }
     },
@@ -97,9 +97,9 @@ async function finalizeMissedBackups(
   context: FinalizeContext,
 ): Promise<void> {
   const now = Date.now();
-  const mark = keys.schedule(redis.prefix, `settled/${store}`);
+  const lastReconciledKey = keys.schedule(redis.prefix, `settled/${store}`);
   const sinceMs = Math.max(
-    Number((await orRedisError(redis.client.get(mark))) ?? 0) - CLOCKS_APART_MS,
+    Number((await orRedisError(redis.client.get(lastReconciledKey))) ?? 0) - CLOCK_SKEW_MS,
     now - LOOK_BACK_MS,
   );
   let failure: { readonly error: unknown } | undefined;
@@ -115,7 +115,7 @@ async function finalizeMissedBackups(
     }
   }
   if (failure !== undefined) throw failure.error;
-  await orRedisError(redis.client.set(mark, now));
+  await orRedisError(redis.client.set(lastReconciledKey, now));
 }
 
 /**
@@ -146,9 +146,9 @@ export async function finalizeBackup(
   const { result, error, events } = await backupOutcome(redis, job, state);
   await emitEventsOnce(redis, events);
   if (await claimBackupForMetrics(redis, backup)) {
-    if (error === undefined) logCommitted(context, job.data, result);
+    if (error === undefined) logAndCountCommitted(context, job.data, result);
     else {
-      logFailed(context, job.data, error);
+      logAndCountFailed(context, job.data, error);
       if (error.code !== 'backup.cancelled') {
         const finishedAt = new Date(job.finishedOn ?? Date.now()).toISOString();
         await recordFailedBackup(redis, store, { cluster, backup, at: finishedAt, error });
@@ -160,7 +160,7 @@ export async function finalizeBackup(
 }
 
 /** Counts a committed backup and logs its summary line. */
-function logCommitted(
+function logAndCountCommitted(
   { log, metrics }: FinalizeContext,
   { backup, cluster, store, trigger }: BackupJob,
   { snapshot, revision, proof, rows, bytes, durationMs }: BackupResult,
@@ -181,7 +181,7 @@ function logCommitted(
   });
 }
 
-function logFailed(
+function logAndCountFailed(
   { log, metrics }: FinalizeContext,
   { backup, cluster, store, trigger }: BackupJob,
   failure: JobFailure,

@@ -33,27 +33,29 @@ export class IdempotencyService {
   ): Promise<Result> {
     if (key === undefined) return work();
     const { client, prefix } = this.redis;
-    const name = keys.idempotency(prefix, hashJson([principal.name, key]));
+    const redisKey = keys.idempotency(prefix, hashJson([principal.name, key]));
     const requestHash = hashJson(request);
     const claim = JSON.stringify({ request: requestHash });
-    const isFirst = await orRedisError(client.set(name, claim, 'PX', CLAIM_MS, 'NX'));
-    if (isFirst !== 'OK')
-      return readStoredResponse(await orRedisError(client.get(name)), requestHash) as Result;
+    const claimReply = await orRedisError(client.set(redisKey, claim, 'PX', CLAIM_MS, 'NX'));
+    if (claimReply !== 'OK')
+      return readStoredResponse(await orRedisError(client.get(redisKey)), requestHash) as Result;
     try {
       const answer = await work();
-      await orRedisError(client.set(name, JSON.stringify({ request: requestHash, answer }), 'PX', DAY_MS));
+      await orRedisError(
+        client.set(redisKey, JSON.stringify({ request: requestHash, answer }), 'PX', DAY_MS),
+      );
       return answer;
     } catch (error) {
       // Release the key so that a retry does the work. If Redis is unavailable, the key expires by itself.
-      await client.del(name).catch(() => undefined);
+      await client.del(redisKey).catch(() => undefined);
       throw error;
     }
   }
 }
 
-function readStoredResponse(storedJson: string | null, request: string): unknown {
+function readStoredResponse(storedJson: string | null, requestHash: string): unknown {
   const firstResponse = storedResponseSchema.parse(JSON.parse(storedJson ?? '{"request":""}'));
-  if (storedJson !== null && firstResponse.request !== request) {
+  if (storedJson !== null && firstResponse.request !== requestHash) {
     throw new ApiError(
       'idempotency.other-request',
       'This Idempotency-Key was already used for a different request.',

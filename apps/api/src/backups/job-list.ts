@@ -23,7 +23,13 @@ interface ListedJob extends JobPosition {
 const position = z.object({ part: z.enum(['open', 'ended']), at: z.number(), id: z.string() });
 type Position = z.infer<typeof position>;
 
-const OPEN: readonly JobState[] = ['active', 'waiting', 'waiting-children', 'delayed', 'prioritized'];
+const UNFINISHED_STATES: readonly JobState[] = [
+  'active',
+  'waiting',
+  'waiting-children',
+  'delayed',
+  'prioritized',
+];
 
 /** A page of the backup jobs of all stores. Jobs are loaded lazily, only as far as the page needs. */
 export async function listJobs(
@@ -49,7 +55,7 @@ async function* iterateAllJobs(
   after: Position | undefined,
 ): AsyncGenerator<readonly [ListedJob, JobView]> {
   const isStateWanted = (state: JobView['state']): boolean => filter.states?.includes(state) ?? true;
-  const parts = [
+  const jobIterators = [
     ...(after?.part === 'ended' ? [] : [iterateUnfinishedJobs(queues, after)]),
     ...((['committed', 'failed', 'cancelled'] as const).some(isStateWanted)
       ? [
@@ -62,7 +68,7 @@ async function* iterateAllJobs(
         ]
       : []),
   ];
-  for (const part of parts) {
+  for (const part of jobIterators) {
     for await (const batch of part) {
       const views = await Promise.all(
         batch.map((foundJob) => describeJobIfMatching(redis, foundJob, filter)),
@@ -91,7 +97,7 @@ async function* iterateUnfinishedJobs(
 ): AsyncGenerator<ListedJob[]> {
   const jobLists = await Promise.all(
     queues.flatMap((queue) =>
-      OPEN.map(async (state) => {
+      UNFINISHED_STATES.map(async (state) => {
         const jobs = (await queue.getJobs([state], 0, -1)) as (Job | undefined)[];
         return jobs.flatMap((job) =>
           job?.id === undefined ? [] : { at: job.timestamp, id: job.id, state, queue },

@@ -31,26 +31,26 @@ export async function describeJob(
   const error = state === 'completed' ? undefined : await readJobFailure(redis, job);
   const { backup, cluster, store, step, trigger, labels, requestedBy, retryOf, requestedAt } = job.data;
   const result = backupResultSchema.safeParse(job.returnvalue);
-  const isInLine = state === 'delayed' && waitsForEarlierBackup(job);
+  const isQueuedBehindBackup = state === 'delayed' && waitsForEarlierBackup(job);
   return {
     id: backup,
     cluster,
     store,
-    state: isInLine ? 'queued' : toApiState(state, step, error?.code),
+    state: isQueuedBehindBackup ? 'queued' : toApiState(state, step, error?.code),
     step,
     trigger,
     labels: labels ?? {},
     requestedBy,
     alsoRequestedBy: job.data.alsoRequestedBy,
     retryOf,
-    after: isInLine ? job.data.after : undefined,
+    after: isQueuedBehindBackup ? job.data.after : undefined,
     attempts: { made: countAttempts(job, state, step), most: job.opts.attempts ?? 1 },
     progress: await readProgress(redis, job, state),
     result: result.success ? result.data : undefined,
     error,
     cancelRequested: !isFinished(state) && (await isCancelled(redis, backup)),
     requestedAt,
-    dueAt: state === 'delayed' && !isInLine ? await readDueTime(redis, foundJob) : undefined,
+    dueAt: state === 'delayed' && !isQueuedBehindBackup ? await readDueTime(redis, foundJob) : undefined,
     startedAt: job.data.startedAt ?? toIsoTime(job.processedOn),
     finishedAt: toIsoTime(job.finishedOn),
   };

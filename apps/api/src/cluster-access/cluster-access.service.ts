@@ -11,7 +11,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { redisUnavailableError, RedisMonitor, withRedisTimeout } from '../redis/redis-monitor.ts';
 
 /** Limits how many label sets are kept, including those of removed clusters. */
-const MAX_REMEMBERED = 10_000;
+const MAX_CACHED_LABEL_SETS = 10_000;
 
 /**
  * Looks up clusters and decides which of them a caller may see. While Redis is unavailable, reads use the
@@ -53,7 +53,7 @@ export class ClusterAccessService {
    * @throws PlatformError `cluster.unknown`; JobsError `redis.unreachable`
    */
   async requireCluster(principal: Principal, name: string): Promise<RegisteredCluster> {
-    return requireVisibleCluster(principal, name, await this.#find(name));
+    return requireVisibleCluster(principal, name, await this.#findClusterAndCacheLabels(name));
   }
 
   /**
@@ -115,7 +115,7 @@ export class ClusterAccessService {
   async refreshLabels(name: string): Promise<void> {
     // While Redis is unavailable the registry answers from memory, which cannot rule out a new cluster.
     if (
-      (await this.#find(name)) === undefined &&
+      (await this.#findClusterAndCacheLabels(name)) === undefined &&
       !this.#labels.has(name) &&
       !this.#redisMonitor.isAvailable()
     )
@@ -131,13 +131,13 @@ export class ClusterAccessService {
       this.#labels.set(cluster.name, cluster.labels);
     }
     for (const name of this.#labels.keys()) {
-      if (this.#labels.size <= MAX_REMEMBERED) break;
+      if (this.#labels.size <= MAX_CACHED_LABEL_SETS) break;
       this.#labels.delete(name);
     }
   }
 
   /** Reads a cluster from the registry, and remembers its labels in case it is removed soon afterwards. */
-  async #find(name: string): Promise<RegisteredCluster | undefined> {
+  async #findClusterAndCacheLabels(name: string): Promise<RegisteredCluster | undefined> {
     const cluster = await this.#redisMonitor.runIfAvailable(() =>
       withRedisTimeout(this.#boot.registry.get(name)),
     );

@@ -67,37 +67,37 @@ export class ClusterViewService {
 
   async #readStatus(registered: RegisteredCluster, now: Date): Promise<ClusterView['status']> {
     const cluster = { ...registered, objectiveSeconds: getEffectiveRpoSeconds(registered) };
-    const state = this.storeIndex.get(cluster.store);
+    const storeState = this.storeIndex.get(cluster.store);
     const {
       newest: newestSnapshot,
       newestProven,
       snapshots,
       findings,
-    } = findNewestClusterSnapshots(state, cluster.name);
+    } = findNewestClusterSnapshots(storeState, cluster.name);
     const [nextRun] = listNextRuns(cluster, now, 1);
-    const lastFailure = await this.#readLastFailure(cluster, newestSnapshot);
-    const { list, clusters } = await this.problems.assess([registered], now);
+    const lastFailure = await this.#readFailureSinceLastSnapshot(cluster, newestSnapshot);
+    const { list: problemList, clusters } = await this.problems.assess([registered], now);
     const evidence = clusters[0]!;
     return {
-      health: toHealthDocument(assessHealth(list, evidence), ({ remedy }) => remedy),
+      health: toHealthDocument(assessHealth(problemList, evidence), ({ remedy }) => remedy),
       rpoSeconds: cluster.objectiveSeconds,
       verifiedUpTo: findings?.verifiedUpTo ?? newestProven?.revision,
       newest: describeNewestSnapshot(newestSnapshot, now),
       newestProven: describeNewestSnapshot(newestProven, now),
-      ...describeRpo(list, evidence),
+      ...describeRpo(problemList, evidence),
       drill: await this.#readLastDrill(cluster),
       followed: await this.#readChangeLogStatus(
         cluster,
-        hasProblem(list, cluster.name, 'change-log.lagging'),
+        hasProblem(problemList, cluster.name, 'change-log.lagging'),
         now,
       ),
       failed: lastFailure,
-      massDeletion: await this.#readMassDeletion(cluster, now),
+      massDeletion: await this.#readRecentMassDeletion(cluster, now),
       recentHours:
-        state?.scannedAt &&
-        summarizeRecentHours(findIndexedCluster(state.contents, cluster.name), lastFailure?.at, now),
+        storeState?.scannedAt &&
+        summarizeRecentHours(findIndexedCluster(storeState.contents, cluster.name), lastFailure?.at, now),
       snapshots,
-      running: await this.#readRunningJob(cluster),
+      running: await this.#readUnfinishedJob(cluster),
       nextRun: nextRun?.toISOString(),
     };
   }
@@ -128,7 +128,7 @@ export class ClusterViewService {
     return { revision, until, behindSeconds: getAgeSeconds(until, now), late: isLate };
   }
 
-  async #readMassDeletion(
+  async #readRecentMassDeletion(
     { name, store }: RegisteredCluster,
     now: Date,
   ): Promise<ClusterView['status']['massDeletion']> {
@@ -139,7 +139,7 @@ export class ClusterViewService {
     return deletion;
   }
 
-  async #readLastFailure(
+  async #readFailureSinceLastSnapshot(
     { name, store }: RegisteredCluster,
     newest: SnapshotView | undefined,
   ): Promise<ClusterView['status']['failed']> {
@@ -153,7 +153,7 @@ export class ClusterViewService {
   }
 
   /** The cluster's unfinished backup. It is omitted while Redis is unavailable. */
-  async #readRunningJob({ name, store }: RegisteredCluster): Promise<JobView | undefined> {
+  async #readUnfinishedJob({ name, store }: RegisteredCluster): Promise<JobView | undefined> {
     if (!this.redisMonitor.isAvailable()) return undefined;
     const queue = this.queues.backups.get(store);
     const job = queue && (await findCurrentBackup(this.redis, queue, store, name));
@@ -196,16 +196,16 @@ function getAgeSeconds(time: string, now: Date): number {
 }
 
 function describeRpo(
-  list: ProblemList,
+  problemList: ProblemList,
   { name, backups, policy: { rpoMs } }: ClusterEvidence,
 ): Pick<ClusterView['status'], 'objective' | 'missedAt' | 'atRisk'> {
   if (rpoMs === undefined) return { objective: 'none' };
-  if (backups === undefined || isAwaitingFirstBackup(list, name)) return { objective: 'unknown' };
-  const state = getRpoState(list, name);
+  if (backups === undefined || isAwaitingFirstBackup(problemList, name)) return { objective: 'unknown' };
+  const state = getRpoState(problemList, name);
   if (state === 'missing') return { objective: 'missed' };
   return {
     objective: state === 'ok' ? 'met' : 'missed',
     missedAt: new Date(Date.parse(backups.restorable!.time) + rpoMs).toISOString(),
-    atRisk: hasProblem(list, name, 'backup.due'),
+    atRisk: hasProblem(problemList, name, 'backup.due'),
   };
 }

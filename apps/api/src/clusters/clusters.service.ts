@@ -6,7 +6,7 @@ import {
   type ClusterRequest,
   type Configuration,
   type Expected,
-  haveDifferentTargets,
+  haveDifferentBackupTargets,
   PlatformError,
   type Principal,
   type RegisteredCluster,
@@ -82,12 +82,12 @@ export class ClustersService {
    * it would not see, or take a name that has another team's backups. The cluster's secret files resolve in
    * the `secretsFolder` of the key that saved it last.
    *
-   * @param expected `new` if the cluster must not exist, or the version that it must still have
+   * @param expectedVersion `new` if the cluster must not exist, or the version that it must still have
    */
   async save(
     principal: Principal,
     definition: ClusterRequest,
-    expected: Expected,
+    expectedVersion: Expected,
   ): Promise<{ readonly view: ClusterView; readonly isNew: boolean }> {
     const { name, store } = definition;
     requireVisibleLabels(principal, definition);
@@ -96,11 +96,11 @@ export class ClustersService {
     const existingCluster = await this.redisMonitor.runIfAvailable(() => this.boot.registry.get(name));
     if (
       existingCluster !== undefined &&
-      expected !== 'new' &&
+      expectedVersion !== 'new' &&
       !maySeeCluster(principal, existingCluster.labels)
     )
       throw noSuchClusterError(name);
-    if (existingCluster === undefined && typeof expected === 'number') {
+    if (existingCluster === undefined && typeof expectedVersion === 'number') {
       throw new ApiError(
         'http.precondition-failed',
         `There is no cluster ${JSON.stringify(name)} to change.`,
@@ -116,12 +116,14 @@ export class ClustersService {
       await resetSchedule(this.redis, name);
     }
     // A BackupTarget that was created again under its old name may declare another etcd.
-    if (isNew || haveDifferentTargets(existingCluster.labels, definition.labels ?? {}))
+    if (isNew || haveDifferentBackupTargets(existingCluster.labels, definition.labels ?? {}))
       await this.evidence.recordRegistration(definition);
     // Expecting the version that was checked above detects a concurrent change.
     const { secretsFolder } = principal;
     const cluster = await this.redisMonitor.runIfAvailable(() =>
-      this.boot.registry.save(definition, expected ?? existingCluster?.version ?? 'new', { secretsFolder }),
+      this.boot.registry.save(definition, expectedVersion ?? existingCluster?.version ?? 'new', {
+        secretsFolder,
+      }),
     );
     await this.#emitChange(isNew ? 'cluster.registered' : 'cluster.changed', cluster);
     return { view: await this.#viewWithWarnings(principal, cluster), isNew };
@@ -132,7 +134,7 @@ export class ClustersService {
     caller: Principal,
     name: string,
     body: InputOf<typeof routes.patchCluster>['body'],
-    expected: number | undefined,
+    expectedVersion: number | undefined,
   ): Promise<ClusterView> {
     const existingCluster = await this.clusterAccess.requireFromStore(caller, name);
     // In `credentials`, null removes a stored value, so the registry must see it.
@@ -142,13 +144,13 @@ export class ClustersService {
       credentials,
     };
     const definition = withNameFromPath(existingCluster.name, patchedDefinition as ClusterRequest);
-    return (await this.save(caller, definition, expected ?? existingCluster.version)).view;
+    return (await this.save(caller, definition, expectedVersion ?? existingCluster.version)).view;
   }
 
   /** Unregisters a cluster. Its backups are kept. */
-  async remove(principal: Principal, name: string, expected: number | undefined): Promise<void> {
+  async remove(principal: Principal, name: string, expectedVersion: number | undefined): Promise<void> {
     const cluster = await this.clusterAccess.requireCluster(principal, name);
-    await this.redisMonitor.runIfAvailable(() => this.boot.registry.remove(name, expected));
+    await this.redisMonitor.runIfAvailable(() => this.boot.registry.remove(name, expectedVersion));
     await this.#emitChange('cluster.removed', cluster);
   }
 
@@ -270,7 +272,7 @@ function invalidDefinitionError(path: string, message: string): PlatformError {
 }
 
 /** If a store does not answer within this time, the indexed state is used. */
-const LIMIT_MS = 5000;
+const STORE_SCAN_TIMEOUT_MS = 5000;
 
 /**
  * Registering a cluster grants access to all backups under its name, in every store. Such backups can exist
@@ -289,7 +291,7 @@ async function requireAccessToExistingBackups(
   // A snapshot may have been written since the last scan.
   await waitForAllWithTimeout(
     storeIndex.all().map(({ name }) => storeIndex.scanCluster(name, cluster)),
-    LIMIT_MS,
+    STORE_SCAN_TIMEOUT_MS,
   );
   const newestSnapshots = storeIndex
     .all()

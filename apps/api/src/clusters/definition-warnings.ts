@@ -2,7 +2,7 @@ import { isKlosetError } from '@etcd-kloset/errors';
 import {
   resolveAttachments,
   resolveConnection,
-  findScheduleWarning,
+  findScheduleMissesRpoWarning,
   type RegisteredCluster,
 } from '@etcd-kloset/platform';
 
@@ -14,7 +14,7 @@ export async function findDefinitionWarnings(
   cluster: RegisteredCluster,
   secretsFolder: string,
 ): Promise<string[]> {
-  const warnings = [findScheduleWarning(cluster)];
+  const warnings = [findScheduleMissesRpoWarning(cluster)];
   // Stored credentials were checked when they were saved.
   const auth = cluster.auth?.passwordFile === undefined ? undefined : cluster.auth;
   try {

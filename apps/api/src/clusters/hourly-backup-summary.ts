@@ -21,15 +21,15 @@ export function summarizeRecentHours(
   now: Date,
 ): HourState[] {
   const hours = Array.from({ length: HOURS }, (): HourState => 'none');
-  const setHourState = (time: Date, state: HourState): boolean => {
+  const recordStateIfInWindow = (time: Date, state: HourState): boolean => {
     const index = HOURS - 1 - Math.floor(Math.max(0, +now - +time) / HOUR_MS);
     if (index >= 0 && HOUR_STATES.indexOf(state) > HOUR_STATES.indexOf(hours[index]!)) hours[index] = state;
     return index >= 0;
   };
   // The index has the verification result of only the newest snapshots.
   snapshots?.ids.findLast(
-    (id) => !setHourState(parseIdTime(id), snapshots.newest.get(id)?.proof ?? 'stored'),
+    (id) => !recordStateIfInWindow(parseIdTime(id), snapshots.newest.get(id)?.proof ?? 'stored'),
   );
-  if (failedAt !== undefined) setHourState(new Date(failedAt), 'failed');
+  if (failedAt !== undefined) recordStateIfInWindow(new Date(failedAt), 'failed');
   return hours;
 }

@@ -13,9 +13,12 @@ const TIMEOUT_MS = 20_000;
  * Connects to a cluster and reports its members, and the first problem that would affect a backup. A cluster that cannot be
  * reached is a result, not an error.
  */
-export async function probeAndDiagnose(connect: () => Promise<Connection>): Promise<ProbeView> {
+export async function probeAndDiagnose(loadConnection: () => Promise<Connection>): Promise<ProbeView> {
   try {
-    const { accessError, ...probe } = await probeCluster(await connect(), AbortSignal.timeout(TIMEOUT_MS));
+    const { accessError, ...probe } = await probeCluster(
+      await loadConnection(),
+      AbortSignal.timeout(TIMEOUT_MS),
+    );
     const view = {
       reachable: true,
       ...probe,
@@ -106,11 +109,11 @@ function diagnoseMembers({ quorum, members }: ProbeView): Diagnosis | undefined 
       advice: 'Check that a majority of the members is running.',
     });
   }
-  const silentMember = members.find(({ learner, error }) => !learner && error !== undefined);
-  if (silentMember?.error === undefined) return undefined;
+  const failingVoter = members.find(({ learner, error }) => !learner && error !== undefined);
+  if (failingVoter?.error === undefined) return undefined;
   return toWarning({
-    code: silentMember.error.code,
-    message: `The member ${silentMember.name || silentMember.id} cannot take part in verifying backups: ${silentMember.error.message}`,
+    code: failingVoter.error.code,
+    message: `The member ${failingVoter.name || failingVoter.id} cannot take part in verifying backups: ${failingVoter.error.message}`,
     advice: 'Check that the member is running, and add an address that reaches it to the endpoints.',
   });
 }

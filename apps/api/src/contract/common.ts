@@ -60,7 +60,7 @@ export const failure = z
  */
 
 /** A whole number. */
-export function queryInteger(min: number, max: number, fallback: number) {
+export function integerQuerySchema(min: number, max: number, fallback: number) {
   return z
     .string()
     .regex(/^[0-9]{1,9}$/, 'is not an integer')
@@ -73,7 +73,7 @@ export function queryInteger(min: number, max: number, fallback: number) {
 }
 
 /** An optional integer of up to 15 digits, which JavaScript represents exactly. */
-export function optionalInteger() {
+export function optionalIntegerSchema() {
   return z
     .string()
     .regex(/^[0-9]{1,15}$/, 'is not an integer of up to 15 digits')
@@ -85,7 +85,7 @@ export function optionalInteger() {
 /** A time in any form of the CLI's `--time`. */
 export const targetTimeText = z.string().max(100);
 
-export function optionalTime() {
+export function optionalTimeSchema() {
   return targetTimeText
     .transform((text, context) => {
       try {
@@ -110,12 +110,12 @@ export const restorePointHeaders = {
 };
 
 /** A parameter that can be repeated. */
-export function queryList<Item extends z.ZodType<unknown, string>>(item: Item, maxItems: number) {
+export function repeatableQuerySchema<Item extends z.ZodType<unknown, string>>(item: Item, maxItems: number) {
   return z.array(item).max(maxItems);
 }
 
 /** A label filter. A match needs all given labels. */
-export const labelFilter = queryList(
+export const labelFilter = repeatableQuerySchema(
   z
     .string()
     .max(601)
@@ -134,7 +134,7 @@ export function parseLabelFilter(
 }
 
 /** A boolean parameter that defaults to false. */
-export function queryBoolean() {
+export function booleanQuerySchema() {
   return z
     .enum(['true', 'false'])
     .default('false')
@@ -148,17 +148,17 @@ export const MAX_CLUSTER_PAGE_SIZE = 1000;
 
 /** The pagination parameters of every list. */
 export const pageQuery = {
-  limit: queryInteger(1, MAX_PAGE_SIZE, 50),
+  limit: integerQuerySchema(1, MAX_PAGE_SIZE, 50),
   cursor: z.string().max(1000).optional().meta({ description: 'The `next` value of the previous page.' }),
 };
 
-const NO_MORE = {} as const satisfies z.ZodRawShape;
+const NO_EXTRA_FIELDS = {} as const satisfies z.ZodRawShape;
 
 /** A page of a list; `next` is missing on the last one. */
-export function buildPageSchema<Item extends z.ZodType, More extends z.ZodRawShape = typeof NO_MORE>(
+export function buildPageSchema<Item extends z.ZodType, More extends z.ZodRawShape = typeof NO_EXTRA_FIELDS>(
   id: string,
   item: Item,
-  extraFields: More = NO_MORE as More,
+  extraFields: More = NO_EXTRA_FIELDS as More,
 ) {
   return z
     .object({

@@ -1,6 +1,6 @@
 import { createDocument, type ZodOpenApiOperationObject, type ZodOpenApiResponseObject } from 'zod-openapi';
 import * as z from 'zod';
-import { describeRefinements, FORMATS } from './refinements.ts';
+import { addRefinementsToJsonSchema, FORMATS } from './refinements.ts';
 import { type ProblemCode, PROBLEMS, problemSchema, type ProblemStatus, TITLES } from './problems.ts';
 import { listProblemCodes, type AnswerShape, type NamedRoute, type Route } from './route.ts';
 import { ROUTES } from './route-table.ts';
@@ -43,7 +43,7 @@ export function openApiDocument(version: string): OpenApiDocument {
         schemas: { CloudEvent: cloudEventSchema },
       },
     },
-    { reused: 'inline', override: describeRefinements },
+    { reused: 'inline', override: addRefinementsToJsonSchema },
   );
 }
 

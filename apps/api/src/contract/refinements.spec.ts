@@ -3,12 +3,12 @@ import fc from 'fast-check';
 import * as z from 'zod';
 import { labelsSchema, nameSchema } from '@etcd-kloset/platform';
 import { FORMAT_VALUES } from '../spec-support/format-values.ts';
-import { optionalTime } from './common.ts';
-import { describeRefinements, type Format, FORMATS, REFINEMENTS } from './refinements.ts';
+import { optionalTimeSchema } from './common.ts';
+import { addRefinementsToJsonSchema, type Format, FORMATS, REFINEMENTS } from './refinements.ts';
 import { ROUTES } from './route-table.ts';
 
 function compile(schema: z.ZodType): (value: unknown) => boolean {
-  const document = z.toJSONSchema(schema, { io: 'input', override: describeRefinements });
+  const document = z.toJSONSchema(schema, { io: 'input', override: addRefinementsToJsonSchema });
   return new Ajv2020({ strict: false }).compile(document);
 }
 
@@ -54,7 +54,7 @@ describe('the OpenAPI document', () => {
 
 describe.each(Object.keys(FORMATS) as Format[])('a field in the format %s', (format) => {
   const [text] = [...REFINEMENTS].find(([, keywords]) => keywords.format === format)!;
-  const schema = format === 'past-time' ? optionalTime() : text;
+  const schema = format === 'past-time' ? optionalTimeSchema() : text;
 
   it('accepts every documented form', () => {
     fc.assert(

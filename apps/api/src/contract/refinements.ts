@@ -53,7 +53,7 @@ export const REFINEMENTS: ReadonlyMap<z.core.$ZodType, Keywords> = new Map<z.cor
 ]);
 
 /** The `override` hook of zod's JSON Schema conversion. */
-export function describeRefinements({
+export function addRefinementsToJsonSchema({
   zodSchema,
   jsonSchema,
 }: {

@@ -16,7 +16,7 @@ import * as stores from './routes/stores.ts';
 import * as thaws from './routes/thaws.ts';
 import * as tickets from './routes/restore-tickets.ts';
 
-const SUBJECTS = {
+const ROUTE_MODULE_EXPORTS = {
   ...clusters,
   ...openProblems,
   ...backups,
@@ -34,11 +34,11 @@ const SUBJECTS = {
   ...session,
   ...service,
 };
-type Subjects = typeof SUBJECTS;
+type Subjects = typeof ROUTE_MODULE_EXPORTS;
 
 /** The routes by operation id. The route modules also export schemas, which are filtered out. */
 export const OPERATIONS = Object.fromEntries(
-  Object.entries(SUBJECTS).filter(([, each]) => 'answers' in each),
+  Object.entries(ROUTE_MODULE_EXPORTS).filter(([, each]) => 'answers' in each),
 ) as { readonly [Id in keyof Subjects as Subjects[Id] extends Route ? Id : never]: Subjects[Id] };
 
 /** Every route of the API. The console, `/docs` and `/queues` are served separately. */

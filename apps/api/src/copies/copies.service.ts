@@ -15,10 +15,10 @@ import { Queues, promoteJob } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { hasSnapshot } from '../store-index/store-state.ts';
-import { type CopyState, readCopyState, hasFinishedSinceLastScan } from './copy-state.ts';
+import { type CopyState, readCopyState, mayHaveFinishedSinceScan } from './copy-state.ts';
 import { type StoreComparison } from './reconcile-copies.ts';
 import { isInStore, listReplicationTargets } from './replication-targets.ts';
-import { type IsWorthCopying, createWorthCopyingCheck } from './target-retention.ts';
+import { type IsWorthCopying, createTargetRetentionCheck } from './target-retention.ts';
 
 /** Reports the replication state of snapshots, and retries failed copies. */
 @Injectable()
@@ -40,7 +40,7 @@ export class CopiesService {
   ) {
     this.#boot = boot;
     this.#storeIndex = storeIndex;
-    this.isWorthCopying = createWorthCopyingCheck(boot.config, clusterAccess, storeIndex);
+    this.isWorthCopying = createTargetRetentionCheck(boot.config, clusterAccess, storeIndex);
   }
 
   /** Adds the state of the snapshot's copy in each replication target. */
@@ -65,22 +65,22 @@ export class CopiesService {
     const source = Object.values(this.#boot.config.stores)
       .filter(({ replicateTo }) => replicateTo.includes(to))
       .map(({ name }) => ({ ...foundSnapshot, store: name }))
-      .find((view) => this.#findFolder(view) !== undefined);
+      .find((view) => this.#findFolderHoldingSnapshot(view) !== undefined);
     if (queue === undefined || source === undefined) throw notReplicatedError(foundSnapshot, to);
     const previousState = await this.#readState(source, to);
     if (previousState.state === 'copied' || previousState.state === 'running')
       throw copyAlreadyStartedError(foundSnapshot, to, previousState.state);
-    const folder = this.#findFolder(source)!;
+    const folder = this.#findFolderHoldingSnapshot(source)!;
     const { cluster, id: snapshot, store: sourceStore } = source;
     return this.redisMonitor.runIfAvailable(async () => {
-      const isSettled = (job: { finishedOn?: number }, state: string): boolean =>
-        state === 'completed' && hasFinishedSinceLastScan(job, this.#storeIndex.get(to));
-      const isNew = await addCopy(
+      const hasJustCompleted = (job: { finishedOn?: number }, state: string): boolean =>
+        state === 'completed' && mayHaveFinishedSinceScan(job, this.#storeIndex.get(to));
+      const wasJobAdded = await addCopy(
         queue,
         { version: 1, from: sourceStore, to, cluster, folder, snapshot },
-        isSettled,
+        hasJustCompleted,
       );
-      if (!isNew) {
+      if (!wasJobAdded) {
         const job = await orRedisError(queue.getJob(copyJobId({ folder, snapshot })));
         if (job !== undefined) await promoteJob(job);
       }
@@ -90,7 +90,7 @@ export class CopiesService {
 
   async #readState(view: FoundSnapshot, to: string): Promise<CopyState> {
     const target = this.#storeIndex.get(to);
-    const folder = this.#findFolder(view);
+    const folder = this.#findFolderHoldingSnapshot(view);
     const queue = this.queues.copies.get(to);
     if (folder === undefined || queue === undefined) return { state: 'waiting' };
     const snapshot = { folder, snapshot: view.id };
@@ -113,7 +113,7 @@ export class CopiesService {
   }
 
   /** The folder of a snapshot's cluster. It is the same in all stores that share the keys. */
-  #findFolder({ id, store, cluster }: FoundSnapshot): string | undefined {
+  #findFolderHoldingSnapshot({ id, store, cluster }: FoundSnapshot): string | undefined {
     for (const [folder, indexedCluster] of this.#storeIndex.get(store)?.contents ?? []) {
       if (indexedCluster.cluster === cluster && hasSnapshot(indexedCluster, id)) return folder;
     }

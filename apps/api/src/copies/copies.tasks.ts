@@ -4,7 +4,7 @@ import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { CopiesService } from './copies.service.ts';
-import { reconcileCopies } from './reconcile-copies.ts';
+import { startCopyReconciler } from './reconcile-copies.ts';
 
 /** Queues a copy job for every snapshot that a replication target lacks. */
 @Injectable()
@@ -17,7 +17,7 @@ export class CopyTasks extends BackgroundService {
   protected start(): BackgroundTask[] {
     const { isWorthCopying, comparisons } = this.copies;
     return [
-      reconcileCopies(
+      startCopyReconciler(
         this.boot,
         this.boot.redis,
         this.backgroundQueues,

@@ -14,7 +14,7 @@ import type { StoreState } from '../store-index/store-state.ts';
 import { isInStore, listReplications, type SourceSnapshot } from './replication-targets.ts';
 
 /** Tolerance for the clocks of workers, which record when a job finished. */
-const CLOCKS_APART_MS = 10 * 60_000;
+const CLOCK_SKEW_MS = 10 * 60_000;
 
 export type CopyState = Omit<CopyView, 'store'>;
 
@@ -31,7 +31,7 @@ export async function readCopyState(
   const errorFields = error === undefined ? {} : { error };
   switch (state) {
     case 'completed':
-      return hasFinishedSinceLastScan(job, target) && isCopied(job)
+      return mayHaveFinishedSinceScan(job, target) && isCopied(job)
         ? { state: 'copied', at: toIsoTime(job.finishedOn) }
         : { state: 'waiting' };
     case 'failed':
@@ -47,11 +47,11 @@ export async function readCopyState(
  * Whether the job may have finished after the last scan of the target. If it finished earlier and the copy is
  * missing, the snapshot is copied again.
  */
-export function hasFinishedSinceLastScan(
+export function mayHaveFinishedSinceScan(
   { finishedOn = 0 }: Pick<Job, 'finishedOn'>,
   target: StoreState | undefined,
 ): boolean {
-  return target?.scannedAt === undefined || finishedOn > target.scannedAt.getTime() - CLOCKS_APART_MS;
+  return target?.scannedAt === undefined || finishedOn > target.scannedAt.getTime() - CLOCK_SKEW_MS;
 }
 
 /** Whether a completed job made the copy. A job also completes, without copying, if the source snapshot no longer exists. */

@@ -15,7 +15,7 @@ import { type CopyJobQueue, listenForFinishedJobs, type Queues } from '../queues
 import { type IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import { countSnapshots, type StoreState } from '../store-index/store-state.ts';
-import { readCopyState, type CopyState, hasFinishedSinceLastScan } from './copy-state.ts';
+import { readCopyState, type CopyState, mayHaveFinishedSinceScan } from './copy-state.ts';
 import {
   type Replication,
   listReplications,
@@ -28,7 +28,7 @@ import { type IsWorthCopying, excludeForgottenSnapshots } from './target-retenti
  * Makes sure that every snapshot reaches its replication targets, and reports targets that lag. It compares
  * the contents of the stores, so jobs that Redis has lost are recreated.
  */
-export function reconcileCopies(
+export function startCopyReconciler(
   { config, log }: Pick<Boot, 'config' | 'log'>,
   redis: RedisHandle,
   queues: Pick<Queues, 'copies'>,
@@ -41,10 +41,10 @@ export function reconcileCopies(
   const replications = listReplications(config);
   if (replications.length === 0) return { stop: () => Promise.resolve() };
   const unavailableStores = new Set<string>();
-  const rounds = startBackgroundLoop(
+  const reconcileLoop = startBackgroundLoop(
     { name: 'copies', log, everyMs: config.api.storeScan },
     async (signal) => {
-      const isBack = listReplicationStores(replications).filter((store) =>
+      const recoveredStores = listReplicationStores(replications).filter((store) =>
         trackStoreBecameReachable(storeIndex, unavailableStores, store),
       );
       for (const replication of replications) {
@@ -52,7 +52,7 @@ export function reconcileCopies(
         const { from, to } = replication;
         const queue = queues.copies.get(to)!;
         // The source or target store is reachable again, so delayed copy jobs run now instead of after their back-off.
-        if (isBack.includes(from) || isBack.includes(to)) await queue.promoteJobs();
+        if (recoveredStores.includes(from) || recoveredStores.includes(to)) await queue.promoteJobs();
         const { lagAfter } = config.replication;
         const reconciliation = await queueMissingCopies(
           redis,
@@ -65,7 +65,7 @@ export function reconcileCopies(
         );
         if (reconciliation === undefined) continue;
         comparisons.set(`${from}/${to}`, reconciliation);
-        await emitLagState(redis, reconciliation, lagAfter);
+        await emitLagEventOnChange(redis, reconciliation, lagAfter);
       }
     },
   );
@@ -74,7 +74,7 @@ export function reconcileCopies(
     const job = await queue.getJob(copy);
     if (job === undefined) return;
     await indexRefresh.indexReportedSnapshots({ store, cluster: job.data.cluster });
-    rounds.wake();
+    reconcileLoop.wake();
   };
   const listeners = [...queues.copies].map(([store, queue]) =>
     listenForFinishedJobs(redis, queue, log, {}, (copy, state) => {
@@ -86,7 +86,7 @@ export function reconcileCopies(
   );
   return {
     async stop() {
-      await Promise.all([rounds.stop(), ...listeners.map((close) => close())]);
+      await Promise.all([reconcileLoop.stop(), ...listeners.map((close) => close())]);
     },
   };
 }
@@ -119,8 +119,8 @@ export interface StoreComparison extends Replication {
 }
 
 /** A failed copy is retried after this time. */
-const AGAIN_AFTER_MS = 60 * 60_000;
-const ASKED_AT_ONCE = 16;
+const FAILED_COPY_RETRY_MS = 60 * 60_000;
+const COPY_JOB_CONCURRENCY = 16;
 
 /**
  * Queues a job for each snapshot that the target lacks: snapshots from other programs, lost jobs, and copies
@@ -145,11 +145,11 @@ async function queueMissingCopies(
     replication.to,
     missingCopies.filter((snapshot) => isWorthCopying(replication, snapshot)),
   );
-  const isTargetKnown = target?.scannedAt !== undefined;
-  const states = await mapConcurrently(copiesToMake, ASKED_AT_ONCE, async (snapshot) => {
+  const isTargetScanned = target?.scannedAt !== undefined;
+  const states = await mapConcurrently(copiesToMake, COPY_JOB_CONCURRENCY, async (snapshot) => {
     signal.throwIfAborted();
     // An unscanned target may already have the snapshot.
-    if (isTargetKnown)
+    if (isTargetScanned)
       await addCopy(queue, toCopyJob(replication, snapshot), createSkipRequeueCheck(source, target));
     const state = await readCopyState(queue, target, snapshot);
     if (state.state === 'failed') await emitCopyFailed(redis, replication, snapshot, state);
@@ -158,9 +158,9 @@ async function queueMissingCopies(
   // For an unscanned target, only snapshots with a job have a known state.
   const copyStates = copiesToMake.flatMap((snapshot, at) => {
     const { state, at: stateSince } = states[at]!;
-    return isTargetKnown || stateSince !== undefined ? [{ snapshot, state }] : [];
+    return isTargetScanned || stateSince !== undefined ? [{ snapshot, state }] : [];
   });
-  if (!isTargetKnown && copyStates.length === 0) return undefined;
+  if (!isTargetScanned && copyStates.length === 0) return undefined;
   const counts = Object.fromEntries(
     COPY_STATES.map((state) => [state, copyStates.filter((each) => each.state === state).length]),
   ) as Record<CopyState['state'], number>;
@@ -188,9 +188,9 @@ function toCopyJob({ from, to }: Replication, { cluster, folder, snapshot }: Sou
 
 function createSkipRequeueCheck(source: StoreState, target: StoreState): IsSettledCopy {
   return (job, state) => {
-    if (state === 'completed') return hasFinishedSinceLastScan(job, target);
-    const isWorthIt = source.error === undefined && target.error === undefined;
-    return !isWorthIt || Date.now() - (job.finishedOn ?? 0) < AGAIN_AFTER_MS;
+    if (state === 'completed') return mayHaveFinishedSinceScan(job, target);
+    const areBothStoresReachable = source.error === undefined && target.error === undefined;
+    return !areBothStoresReachable || Date.now() - (job.finishedOn ?? 0) < FAILED_COPY_RETRY_MS;
   };
 }
 
@@ -205,7 +205,7 @@ async function emitCopyFailed(
 }
 
 /** Emits `copy.lagging` or `copy.recovered` when the state changes, once across all replicas. */
-async function emitLagState(
+async function emitLagEventOnChange(
   redis: RedisHandle,
   { from, to, late }: StoreComparison,
   lagAfterMs: number,

@@ -1,9 +1,9 @@
-import { configurationFrom } from '@etcd-kloset/platform';
-import { holdsOriginal, listReplicationTargets } from './replication-targets.ts';
+import { buildConfigurationFromObject } from '@etcd-kloset/platform';
+import { isListedAsOriginalStore, listReplicationTargets } from './replication-targets.ts';
 
 describe('with replicated stores', () => {
   const storeConfigs = (replications: Readonly<Record<string, readonly string[]>>) =>
-    configurationFrom({
+    buildConfigurationFromObject({
       stores: Object.fromEntries(
         Object.entries(replications).map(([name, replicateTo]) => [
           name,
@@ -17,8 +17,8 @@ describe('with replicated stores', () => {
     expect(listReplicationTargets(config, 'first')).toEqual(['middle', 'last']);
     expect(listReplicationTargets(config, 'last')).toEqual([]);
     const home = undefined;
-    expect(holdsOriginal(config, { store: 'first', other: 'last', home })).toBe(true);
-    expect(holdsOriginal(config, { store: 'last', other: 'first', home })).toBe(false);
+    expect(isListedAsOriginalStore(config, { store: 'first', other: 'last', home })).toBe(true);
+    expect(isListedAsOriginalStore(config, { store: 'last', other: 'first', home })).toBe(false);
   });
 
   it('exactly one store of a cycle holds the original', () => {
@@ -26,15 +26,17 @@ describe('with replicated stores', () => {
     expect(listReplicationTargets(config, 'b')).toEqual(['c', 'a']);
     const stores = ['a', 'b', 'c'];
     const originals = (home: string | undefined): string[] =>
-      stores.filter((other) => !stores.some((store) => holdsOriginal(config, { store, other, home })));
+      stores.filter(
+        (other) => !stores.some((store) => isListedAsOriginalStore(config, { store, other, home })),
+      );
     expect([originals(undefined), originals('b'), originals('c')]).toEqual([['a'], ['b'], ['c']]);
   });
 
   it('two targets of the same source list a snapshot once', () => {
     const config = storeConfigs({ main: ['offsite', 'archive'], offsite: [], archive: [], other: [] });
     const home = 'main';
-    expect(holdsOriginal(config, { store: 'offsite', other: 'archive', home })).toBe(true);
-    expect(holdsOriginal(config, { store: 'archive', other: 'offsite', home })).toBe(false);
-    expect(holdsOriginal(config, { store: 'archive', other: 'other', home })).toBe(false);
+    expect(isListedAsOriginalStore(config, { store: 'offsite', other: 'archive', home })).toBe(true);
+    expect(isListedAsOriginalStore(config, { store: 'archive', other: 'offsite', home })).toBe(false);
+    expect(isListedAsOriginalStore(config, { store: 'archive', other: 'other', home })).toBe(false);
   });
 });

@@ -42,7 +42,7 @@ export function listReplicationTargets(
  * replicate to each other, or are both targets of a third store, the cluster's own store wins, and then the
  * first in the configuration.
  */
-export function holdsOriginal(
+export function isListedAsOriginalStore(
   config: Pick<Configuration, 'stores'>,
   {
     store,
@@ -51,12 +51,12 @@ export function holdsOriginal(
   }: { readonly store: string; readonly other: string; readonly home: string | undefined },
 ): boolean {
   const names = Object.keys(config.stores);
-  const isFirst = home === store || (home !== other && names.indexOf(store) < names.indexOf(other));
+  const winsTieBreak = home === store || (home !== other && names.indexOf(store) < names.indexOf(other));
   if (listReplicationTargets(config, store).includes(other))
-    return !listReplicationTargets(config, other).includes(store) || isFirst;
+    return !listReplicationTargets(config, other).includes(store) || winsTieBreak;
   if (listReplicationTargets(config, other).includes(store)) return false;
   return (
-    isFirst &&
+    winsTieBreak &&
     store !== other &&
     names
       .map((name) => listReplicationTargets(config, name))

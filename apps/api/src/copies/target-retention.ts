@@ -24,7 +24,7 @@ interface RetainedIds {
   readonly kept: ReadonlySet<string>;
 }
 
-export function createWorthCopyingCheck(
+export function createTargetRetentionCheck(
   config: Pick<Configuration, 'stores'>,
   clusterAccess: Pick<ClusterAccessService, 'listLastKnown'>,
   storeIndex: Pick<StoreIndexService, 'get'>,

@@ -68,7 +68,7 @@ export function openEventFeed(
     if (signal.aborted) stop();
     else signal.addEventListener('abort', stop, { once: true });
     try {
-      const end = await runUnlessFeedEnded(signal, () => hub.begun.then(() => lastEventId(redis)));
+      const end = await awaitUnlessAborted(signal, () => hub.begun.then(() => lastEventId(redis)));
       if (end === undefined) return;
       lastSeenId = after ?? end;
       yield { is: 'position', id: lastSeenId };
@@ -98,7 +98,7 @@ export function openEventFeed(
   };
 }
 
-async function runUnlessFeedEnded<Result>(
+async function awaitUnlessAborted<Result>(
   signal: AbortSignal,
   work: () => Promise<Result>,
 ): Promise<Result | undefined> {

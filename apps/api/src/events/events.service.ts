@@ -83,7 +83,7 @@ export function watchForRevocation(
   const revocation = new AbortController();
   const timer = setInterval(() => {
     identifyAgain().then(
-      (now) => isDeepStrictEqual(now?.principal, caller) || revocation.abort(),
+      (currentCaller) => isDeepStrictEqual(currentCaller?.principal, caller) || revocation.abort(),
       () => revocation.abort(),
     );
   }, ACCESS_CHECK_MS);
@@ -97,10 +97,10 @@ interface EventQuery {
 }
 
 /** These events can change a cluster's labels, and so who may see it. */
-const CHANGES: readonly EventType[] = ['cluster.registered', 'cluster.changed'];
+const LABEL_CHANGING_EVENTS: readonly EventType[] = ['cluster.registered', 'cluster.changed'];
 
 /** Only administrators receive this event, because it contains the names of etcd keys. */
-const FOR_ADMINISTRATORS: EventType = 'values.read';
+const ADMIN_ONLY_EVENT: EventType = 'values.read';
 
 /**
  * Selects the requested events for the clusters that the caller may see. Events about a store or a webhook go
@@ -128,10 +128,10 @@ export function createEventFilter(
     const clusterName = 'cluster' in data ? data.cluster : undefined;
     if (type !== undefined && !type.includes(eventType)) return false;
     if (cluster !== undefined && clusterName !== cluster) return false;
-    if (eventType === FOR_ADMINISTRATORS && !hasRole(principal, 'admin')) return false;
+    if (eventType === ADMIN_ONLY_EVENT && !hasRole(principal, 'admin')) return false;
     if (clusterName === undefined || principal.clusters === undefined)
       return principal.clusters === undefined;
-    if (CHANGES.includes(eventType) || !clusterAccess.knowsLabels(clusterName))
+    if (LABEL_CHANGING_EVENTS.includes(eventType) || !clusterAccess.knowsLabels(clusterName))
       refreshClusterLabels(clusterName);
     // Events that follow a change also wait for the new labels.
     const pendingLookup = pendingLookups.get(clusterName);

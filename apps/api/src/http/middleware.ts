@@ -59,10 +59,10 @@ function findRequestError({ httpVersion, headers, originalUrl }: Request): ApiEr
 type Directives = Readonly<Record<string, readonly string[]>>;
 
 /** The content security policy for API responses. A browser that displays one runs nothing in it. */
-const DATA: Directives = { 'default-src': ["'none'"], 'frame-ancestors': ["'none'"] };
+const API_CSP_DIRECTIVES: Directives = { 'default-src': ["'none'"], 'frame-ancestors': ["'none'"] };
 
 /** The content security policy for Swagger UI and Bull Board, which both use inline styles. */
-export const PAGE: Directives = {
+export const PAGE_CSP_DIRECTIVES: Directives = {
   'default-src': ["'none'"],
   'script-src': ["'self'"],
   'style-src': ["'self'", "'unsafe-inline'"],
@@ -74,8 +74,8 @@ export const PAGE: Directives = {
   'frame-ancestors': ["'none'"],
 };
 
-export function createSecurityHeadersMiddleware(directives: Directives = DATA): RequestHandler {
-  const headers = helmet({
+export function createSecurityHeadersMiddleware(directives: Directives = API_CSP_DIRECTIVES): RequestHandler {
+  const setSecurityHeaders = helmet({
     contentSecurityPolicy: {
       useDefaults: false,
       directives: Object.fromEntries(Object.entries(directives).map(([name, values]) => [name, [...values]])),
@@ -84,6 +84,6 @@ export function createSecurityHeadersMiddleware(directives: Directives = DATA): 
   });
   return (request, response, next) => {
     response.setHeader('Cache-Control', 'no-store');
-    headers(request, response, next);
+    setSecurityHeaders(request, response, next);
   };
 }

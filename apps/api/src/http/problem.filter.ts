@@ -52,15 +52,15 @@ export function sendProblem(
     if (!response.hasHeader(name)) response.set(name, value);
   const shownProblem = fileNames.hideFrom(principal, problem);
   // A browser that navigated here gets an HTML page.
-  const isForPerson = request.accepts(['json', 'html']) === 'html';
-  if (isForPerson) response.set('Content-Security-Policy', PAGE_POLICY);
+  const prefersHtml = request.accepts(['json', 'html']) === 'html';
+  if (prefersHtml) response.set('Content-Security-Policy', PAGE_POLICY);
   response
     .status(problem.status)
-    .set('Content-Type', isForPerson ? 'text/html; charset=utf-8' : 'application/problem+json')
+    .set('Content-Type', prefersHtml ? 'text/html; charset=utf-8' : 'application/problem+json')
     .end(
       request.method === 'HEAD'
         ? undefined
-        : isForPerson
+        : prefersHtml
           ? renderErrorPage(shownProblem, request.originalUrl)
           : JSON.stringify(shownProblem),
     );

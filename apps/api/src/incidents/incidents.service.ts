@@ -1,5 +1,5 @@
 import {
-  describeMassDeletion,
+  toMassDeletionReport,
   listDeletedKeys,
   summarizeTimeline,
   type TargetTime,
@@ -45,7 +45,7 @@ export class IncidentsService {
       since: startTime.toISOString(),
       until: now.toISOString(),
       ...summary,
-      massDeletions: massDeletions.map((deletion) => describeMassDeletion(cluster, deletion, policy)),
+      massDeletions: massDeletions.map((deletion) => toMassDeletionReport(cluster, deletion, policy)),
     };
   }
 

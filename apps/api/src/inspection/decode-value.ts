@@ -2,7 +2,7 @@ import { printable } from '@etcd-kloset/errors';
 import { toTextOrBase64Field, type KeyEntry, formatKey, type KeyView } from '@etcd-kloset/inspect';
 import {
   decodeObject,
-  isSecret,
+  typeHasSecretFields,
   type JsonObject,
   KubernetesError,
   type KnownTypes,
@@ -90,7 +90,9 @@ function tryDecrypt(opener: ValueDecryptor, { key }: Place, value: Uint8Array): 
 /** An unrecognized value under a Kubernetes prefix is treated as a secret. */
 function mayBeSecret({ latin1 }: Place, bytes: Uint8Array, prefixes: readonly string[]): boolean {
   const type = readObjectType(bytes);
-  return typeof type === 'object' ? isSecret(type) : parseObjectKey(latin1, prefixes) !== undefined;
+  return typeof type === 'object'
+    ? typeHasSecretFields(type)
+    : parseObjectKey(latin1, prefixes) !== undefined;
 }
 
 interface ShowOptions {

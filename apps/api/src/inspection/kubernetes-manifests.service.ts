@@ -22,7 +22,7 @@ import {
   SnapshotReaderService,
   type ValueQuery,
 } from './snapshot-reader.service.ts';
-import { findFreeVolumeCommand, parseObjectKey, type Recreatable } from '@etcd-kloset/kubernetes';
+import { extractReleaseVolumeCommand, parseObjectKey, type Recreatable } from '@etcd-kloset/kubernetes';
 import { type RestoreManifestView } from '../contract/routes/incidents.ts';
 
 interface ManifestsQuery extends ViewQuery {
@@ -177,7 +177,7 @@ function describeHowToApply(
   file: string,
 ): Pick<RestoreManifestView, 'remarks' | 'commands'> {
   const remarks = manifests.flatMap(({ key, remarks: texts }) =>
-    texts.map((text) => ({ text, key: formatKey(key.latin1), command: findFreeVolumeCommand(text) })),
+    texts.map((text) => ({ text, key: formatKey(key.latin1), command: extractReleaseVolumeCommand(text) })),
   );
   const remarksByText = Map.groupBy(
     remarks.filter(({ command }) => command === undefined),

@@ -10,7 +10,7 @@ import {
 import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type Resource } from '@etcd-kloset/kubernetes';
 import { type Principal, BOOT, type Boot } from '@etcd-kloset/platform';
-import { requireUnambiguousName, requireRevisionInSnapshot } from '@etcd-kloset/restore';
+import { requireUnambiguousLatest, requireRevisionInSnapshot } from '@etcd-kloset/restore';
 import { isStorageError } from '@etcd-kloset/storage';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
@@ -67,7 +67,7 @@ export class SnapshotReaderService {
     const foundSnapshot = await this.finder.find(caller, snapshot, scope);
     try {
       const cachedView = await this.keyViews.open(foundSnapshot, revision);
-      if (snapshot === LATEST) await requireUnambiguousName(cachedView.snapshot);
+      if (snapshot === LATEST) await requireUnambiguousLatest(cachedView.snapshot);
       return await work({
         found: foundSnapshot,
         cachedView,

@@ -1,7 +1,7 @@
 import { type Configuration } from '@etcd-kloset/platform';
 
 /** The stores whose clusters a drill worker is expected to drill. */
-export function listDrilledStores({ stores, workers }: Pick<Configuration, 'stores' | 'workers'>) {
+export function listStoresExpectingDrills({ stores, workers }: Pick<Configuration, 'stores' | 'workers'>) {
   const storeConfigs = Object.values(stores);
   const ownerKeyStores = storeConfigs.filter(
     (store) => (store.identityFile ?? store.passphraseFile) !== undefined,

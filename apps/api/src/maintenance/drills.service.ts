@@ -1,4 +1,4 @@
-import { decryptOutput, listDrillReports } from '@etcd-kloset/drill';
+import { decryptProbeOutput, listDrillReports } from '@etcd-kloset/drill';
 import { isFinished, jobWithState, parseJobFailure } from '@etcd-kloset/jobs/internal';
 import { clusterByName } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
@@ -69,7 +69,7 @@ export class DrillsService {
           recoverySeconds: recoveryMs === undefined ? undefined : recoveryMs / 1000,
           stages: Object.entries(stages).map(([stage, ms]) => ({ name: stage, seconds: ms / 1000 })),
           hasOutput: output !== undefined,
-          output: showsOutput && output !== undefined ? decryptOutput(cluster, output) : undefined,
+          output: showsOutput && output !== undefined ? decryptProbeOutput(cluster, output) : undefined,
         }),
       ),
     };

@@ -44,7 +44,7 @@ export class RetentionService {
     const cluster = await this.clusterAccess.requireCached(caller, clusterName);
     const store = query.store ?? cluster.store;
     requireQueue(this.queues.keeping, store);
-    return this.#plan(cluster, store, query);
+    return this.#buildRetentionPreview(cluster, store, query);
   }
 
   async accept(
@@ -75,7 +75,11 @@ export class RetentionService {
   }
 
   /** The retention plan that the maintenance worker would apply now. */
-  async #plan(definition: RegisteredCluster, store: string, query: PageRequest): Promise<RetentionPage> {
+  async #buildRetentionPreview(
+    definition: RegisteredCluster,
+    store: string,
+    query: PageRequest,
+  ): Promise<RetentionPage> {
     const openedStore = await this.boot.stores.open(store, 'read');
     const cluster = clusterByName(openedStore.store, openedStore.ring, definition.name);
     const { config, stores } = this.boot;

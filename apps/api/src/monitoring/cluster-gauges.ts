@@ -1,8 +1,8 @@
 import {
   type ClusterEvidence,
   getRpoState,
-  isRestorable,
-  listProblemSamples,
+  hasNoRestoreBlockingProblem,
+  listProblemMetricSamples,
   type ProblemList,
 } from '@etcd-kloset/catalog';
 import { type Metrics } from '@etcd-kloset/platform';
@@ -11,7 +11,7 @@ import { type Assessment } from '../problems/problems.service.ts';
 type ReadValue = (cluster: ClusterEvidence, list: ProblemList) => number | boolean | undefined;
 
 /** Registers the gauges that come from the problem list and its evidence. @returns a function that unregisters them */
-export function observeClusters(metrics: Metrics, assess: () => Promise<Assessment>): () => void {
+export function registerClusterGauges(metrics: Metrics, assess: () => Promise<Assessment>): () => void {
   // The gauges of one scrape share an assessment.
   let runningAssessment: Promise<Assessment> | undefined;
   const readAssessment = (): Promise<Assessment> =>
@@ -27,9 +27,9 @@ export function observeClusters(metrics: Metrics, assess: () => Promise<Assessme
   };
   const toSeconds = (ms: number | undefined): number | undefined => ms && ms / 1000;
   const secondsSince = (time: string): number => (Date.now() - Date.parse(time)) / 1000;
-  const stops = [
+  const unregisterCallbacks = [
     metrics.problem.observe(async () =>
-      listProblemSamples((await readAssessment()).list).map((labels) => ({ value: 1, labels })),
+      listProblemMetricSamples((await readAssessment()).list).map((labels) => ({ value: 1, labels })),
     ),
     metrics.backupAge.observe(
       createClusterSampler(({ backups }) => backups?.restorable && secondsSince(backups.restorable.time)),
@@ -45,15 +45,17 @@ export function observeClusters(metrics: Metrics, assess: () => Promise<Assessme
     ),
     metrics.backupWarning.observe(createClusterSampler(({ policy }) => toSeconds(policy.warnAgeMs))),
     metrics.clusterRestorable.observe(
-      createClusterSampler(({ name, backups }, list) => backups?.latest && isRestorable(list, name)),
+      createClusterSampler(
+        ({ name, backups }, list) => backups?.latest && hasNoRestoreBlockingProblem(list, name),
+      ),
     ),
     metrics.changeLogLag.observe(
       createClusterSampler(({ follower }) => {
-        const sinceMs = [follower?.storedUntil, follower?.enabledAt]
+        const lagStartTime = [follower?.storedUntil, follower?.enabledAt]
           .filter((time) => time !== undefined)
           .sort()
           .at(-1);
-        return sinceMs === undefined ? undefined : Math.max(0, secondsSince(sinceMs));
+        return lagStartTime === undefined ? undefined : Math.max(0, secondsSince(lagStartTime));
       }),
     ),
     metrics.changeLogLagLimit.observe(createClusterSampler(({ follower }) => toSeconds(follower?.maxLagMs))),
@@ -67,6 +69,6 @@ export function observeClusters(metrics: Metrics, assess: () => Promise<Assessme
     ),
   ];
   return () => {
-    for (const stop of stops) stop();
+    for (const stop of unregisterCallbacks) stop();
   };
 }

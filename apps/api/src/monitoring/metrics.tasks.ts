@@ -7,11 +7,11 @@ import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
-import { observeMetrics } from './register-gauges.ts';
-import { observeRedis } from './redis-gauges.ts';
-import { findOverdueDrills } from './overdue-drills.ts';
+import { registerStoreAndQueueGauges } from './register-gauges.ts';
+import { registerRedisGauges } from './redis-gauges.ts';
+import { readDrillOverdueSamples } from './overdue-drills.ts';
 import { ProblemsService } from '../problems/problems.service.ts';
-import { observeClusters } from './cluster-gauges.ts';
+import { registerClusterGauges } from './cluster-gauges.ts';
 
 /** Registers the gauges that are computed when metrics are scraped. */
 @Injectable()
@@ -35,7 +35,7 @@ export class MetricsTasks extends BackgroundService {
             findNewestClusterSnapshots(this.storeIndex.get(store), name).newest !== undefined,
         );
     return [
-      observeMetrics(this.boot, {
+      registerStoreAndQueueGauges(this.boot, {
         redis: this.redis,
         redisMonitor: this.redisMonitor,
         clusterAccess: this.clusterAccess,
@@ -44,10 +44,10 @@ export class MetricsTasks extends BackgroundService {
         copies: () => [...this.copies.comparisons.values()],
         runs: this.runHistory,
       }),
-      observeClusters(metrics, () => this.problems.assess(this.clusterAccess.listLastKnown())),
-      observeRedis(metrics, this.redis, this.redisMonitor),
+      registerClusterGauges(metrics, () => this.problems.assess(this.clusterAccess.listLastKnown())),
+      registerRedisGauges(metrics, this.redis, this.redisMonitor),
       metrics.drillOverdue.observe(() =>
-        findOverdueDrills(config, listClustersWithSnapshots(), this.runHistory),
+        readDrillOverdueSamples(config, listClustersWithSnapshots(), this.runHistory),
       ),
     ];
   }

@@ -1,6 +1,6 @@
 import { type LastRuns } from '@etcd-kloset/jobs/internal';
-import { configurationFrom } from '@etcd-kloset/platform';
-import { findOverdueDrills } from './overdue-drills.ts';
+import { buildConfigurationFromObject } from '@etcd-kloset/platform';
+import { readDrillOverdueSamples } from './overdue-drills.ts';
 
 const NOW = Date.parse('2026-03-10T00:00:00Z');
 const drill = (cluster: string, at: string) =>
@@ -9,11 +9,11 @@ const drills = new Map([drill('recent', '2026-03-04T00:00:00Z'), drill('old', '2
 const runs = { readCached: () => Promise.resolve({ drills } as unknown as LastRuns) };
 
 async function overdue(main: object, other: object = {}): Promise<Record<string, number>> {
-  const config = configurationFrom({
+  const config = buildConfigurationFromObject({
     stores: { main: { url: '/main', ...main }, other: { url: '/other', ...other } },
   });
   const clusters = ['recent', 'old', 'never'].map((name) => ({ name, store: 'main' }));
-  const states = await findOverdueDrills(config, clusters, runs, NOW);
+  const states = await readDrillOverdueSamples(config, clusters, runs, NOW);
   return Object.fromEntries(states.map(({ labels, value }) => [labels.cluster, value]));
 }
 

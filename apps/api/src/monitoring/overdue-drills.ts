@@ -1,5 +1,5 @@
 import { type ClusterDefinition, type Configuration } from '@etcd-kloset/platform';
-import { listDrilledStores } from '../maintenance/drilled-stores.ts';
+import { listStoresExpectingDrills } from '../maintenance/drilled-stores.ts';
 import { type RunHistoryService } from '../store-index/run-history.service.ts';
 
 interface DrillState {
@@ -9,19 +9,19 @@ interface DrillState {
 
 /**
  * The samples of `kloset_drill_overdue`, which shows the clusters that wait for the drill worker. The gauge does not
- * judge health: the problem
- * `drill.overdue` opens only when the worker has had time for the drill. Clusters in stores that are exempt from drills have no sample.
+ * judge health: the problem `drill.overdue` opens only when the worker has had time for the drill. Clusters in stores
+ * that are exempt from drills have no sample.
  *
  * @param clusters those that have a snapshot
  */
-export async function findOverdueDrills(
+export async function readDrillOverdueSamples(
   config: Pick<Configuration, 'stores' | 'workers'>,
   clusters: readonly Pick<ClusterDefinition, 'name' | 'store'>[],
   runs: Pick<RunHistoryService, 'readCached'>,
   now = Date.now(),
 ): Promise<DrillState[]> {
   const states: DrillState[] = [];
-  for (const { name: store, maintenance } of listDrilledStores(config)) {
+  for (const { name: store, maintenance } of listStoresExpectingDrills(config)) {
     const drills = (await runs.readCached(store))?.drills;
     if (drills === undefined) continue;
     const drilledAt = new Map([...drills.values()].map(({ cluster, at }) => [cluster, Date.parse(at)]));

@@ -3,14 +3,18 @@ import { type Metrics, probeRedisWrite } from '@etcd-kloset/platform';
 import { type RedisMonitor } from '../redis/redis-monitor.ts';
 
 /** Reports the memory of Redis and whether it accepts writes. @returns a function that stops the reporting */
-export function observeRedis(metrics: Metrics, redis: RedisHandle, redisMonitor: RedisMonitor): () => void {
+export function registerRedisGauges(
+  metrics: Metrics,
+  redis: RedisHandle,
+  redisMonitor: RedisMonitor,
+): () => void {
   const createMemoryInfoSampler = (field: string) => async () => {
     const info = await redisMonitor.runIfAvailable(() => redis.client.info('memory'));
     const value = Number(new RegExp(`^${field}:(\\d+)`, 'm').exec(info)?.[1]);
     // A maxmemory of 0 means that there is no limit.
     return value > 0 ? [{ value, labels: {} }] : [];
   };
-  const stops = [
+  const unregisterCallbacks = [
     metrics.redisMemory.observe(createMemoryInfoSampler('used_memory')),
     metrics.redisMemoryLimit.observe(createMemoryInfoSampler('maxmemory')),
     metrics.redisFull.observe(async () => {
@@ -24,6 +28,6 @@ export function observeRedis(metrics: Metrics, redis: RedisHandle, redisMonitor:
     }),
   ];
   return () => {
-    for (const stop of stops) stop();
+    for (const stop of unregisterCallbacks) stop();
   };
 }

@@ -41,7 +41,7 @@ interface MetricSources {
  * Registers the gauges for stores, maintenance, queue depths and staging usage. @returns a function that unregisters
  * them
  */
-export function observeMetrics(
+export function registerStoreAndQueueGauges(
   { config, metrics, registry, stores }: Pick<Boot, 'config' | 'metrics' | 'registry' | 'stores'>,
   { redis, redisMonitor, clusterAccess, storeIndex, staging, copies, runs }: MetricSources,
 ): () => void {
@@ -94,8 +94,8 @@ export function observeMetrics(
         })),
       ),
     ),
-    ...observeCopies(metrics, config, copies),
-    ...observeMaintenance(metrics, stores.names, runs),
+    ...registerReplicationGauges(metrics, config, copies),
+    ...registerMaintenanceGauges(metrics, stores.names, runs),
     metrics.queueJobs.observe(async () =>
       (await readQueueDepths()).flatMap(({ queue, waiting, active, delayed, waitingChildren, failed }) =>
         // The labels use BullMQ's state names.
@@ -126,9 +126,9 @@ export function observeMetrics(
 }
 
 /** Gauges for the results of prunes, checks and drills. A task that never ran has no sample. */
-function observeMaintenance(
+function registerMaintenanceGauges(
   metrics: Boot['metrics'],
-  names: readonly string[],
+  storeNames: readonly string[],
   runs: RunHistoryService,
 ): (() => void)[] {
   type GaugeSamples = readonly {
@@ -140,7 +140,7 @@ function observeMaintenance(
   ): Promise<GaugeSamples> =>
     (
       await Promise.all(
-        names.map(async (store) => {
+        storeNames.map(async (store) => {
           const lastRuns = await runs.readCached(store);
           return lastRuns === undefined ? [] : toSamples(lastRuns, store);
         }),
@@ -185,7 +185,7 @@ function observeMaintenance(
     metrics.maintenanceTime.observe(async () =>
       (
         await Promise.all(
-          names.map(async (store) => {
+          storeNames.map(async (store) => {
             const lastRuns = await runs.readCached(store);
             return STORE_TASKS.flatMap((task) => {
               const lastRun = lastRuns?.[task];
@@ -201,7 +201,7 @@ function observeMaintenance(
 }
 
 /** Replication gauges. They exist only if replication is configured. */
-function observeCopies(
+function registerReplicationGauges(
   metrics: Boot['metrics'],
   config: Boot['config'],
   copies: () => readonly StoreComparison[],

@@ -14,7 +14,7 @@ const MINUTE_MS = 60_000;
 /** The retry interval for a store that could not be read. */
 const TRY_AGAIN_MS = 5 * MINUTE_MS;
 
-const READ_AGAIN_MS = 24 * 60 * MINUTE_MS;
+const REBUILD_INTERVAL_MS = 24 * 60 * MINUTE_MS;
 
 /** Keeps the store index and the cluster registry in step with the stores. */
 @Injectable()
@@ -26,9 +26,9 @@ export class StoreScanTasks extends BackgroundService {
 
   protected start(): BackgroundTask[] {
     const { redis, config } = this.boot;
-    const definitions = startClusterRegistrySync(this.boot);
+    const registrySync = startClusterRegistrySync(this.boot);
     return [
-      definitions,
+      registrySync,
       watchStores(this.boot, {
         redis,
         queues: this.backgroundQueues,
@@ -36,7 +36,7 @@ export class StoreScanTasks extends BackgroundService {
         indexRefresh: this.indexRefresh,
         coordinator: createScanCoordinator(redis),
         isCopy: createIsReplicaCheck(config, this.storeIndex, this.backgroundQueues),
-        onConfigured: () => definitions.wake(),
+        onConfigured: () => registrySync.wake(),
       }),
       this.eventHub.listen(({ event: { type, data } }) => {
         if (type === 'snapshots.forgotten')
@@ -57,8 +57,8 @@ function startClusterRegistrySync({ log, registry }: Pick<Boot, 'log' | 'registr
   let reportedMessages = new Set<string>();
   let isDue = true;
   let readAt = 0;
-  const rounds = startBackgroundLoop({ name: 'registry', log, everyMs: TRY_AGAIN_MS }, async () => {
-    if (!isDue && performance.now() - readAt < READ_AGAIN_MS) return;
+  const syncLoop = startBackgroundLoop({ name: 'registry', log, everyMs: TRY_AGAIN_MS }, async () => {
+    if (!isDue && performance.now() - readAt < REBUILD_INTERVAL_MS) return;
     isDue = false;
     readAt = performance.now();
     const problems = await registry.rebuild().catch((error: unknown) => {
@@ -79,8 +79,8 @@ function startClusterRegistrySync({ log, registry }: Pick<Boot, 'log' | 'registr
   return {
     wake() {
       isDue = true;
-      rounds.wake();
+      syncLoop.wake();
     },
-    stop: () => rounds.stop(),
+    stop: () => syncLoop.stop(),
   };
 }

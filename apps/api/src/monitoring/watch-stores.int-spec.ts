@@ -1,6 +1,6 @@
 import { rename } from 'node:fs/promises';
 import { keys, recordArrival, type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { configurationFrom, createStorePool, type StoreOperation } from '@etcd-kloset/platform';
+import { buildConfigurationFromObject, createStorePool, type StoreOperation } from '@etcd-kloset/platform';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
 import { type Queues } from '../queues/queues.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
@@ -51,7 +51,7 @@ await describeWith(requireRedis(), 'replicas of the API that watch a store', (pr
 
   function start(): Replica {
     const { url, writerKeyFile } = store;
-    const config = configurationFrom({ stores: { main: { url, writerKeyFile } } });
+    const config = buildConfigurationFromObject({ stores: { main: { url, writerKeyFile } } });
     const requests: StoreOperation[] = [];
     const stores = createStorePool({
       stores: config.stores,

@@ -21,7 +21,7 @@ import {
   type ClusterSnapshots,
   countSnapshots,
   listOlderIds,
-  sumSizes,
+  sumMeasuredStoreSizes,
   type StoreState,
 } from '../store-index/store-state.ts';
 
@@ -56,15 +56,15 @@ type WatchBoot = Pick<Boot, 'log' | 'config' | 'stores'>;
 export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
   const { log, config, stores } = boot;
   const { redis, storeIndex, coordinator } = context;
-  const rounds = stores.names.flatMap((name) => {
+  const backgroundLoops = stores.names.flatMap((name) => {
     let failedAt = -Infinity;
-    const sizes = startBackgroundLoop(
+    const measurementLoop = startBackgroundLoop(
       { name: `sizes of store ${name}`, log, everyMs: DAY_MS },
       async (signal) => {
         // The scan task below wakes this task.
         if (!isMeasurementDue(storeIndex.get(name)!)) return;
         try {
-          await measureUntilNewestIsComplete(boot, redis, storeIndex, name, signal);
+          await measureStoreAndLogIncomplete(boot, redis, storeIndex, name, signal);
           await emitLifecycleRuleWarning(context.redis, storeIndex.get(name)!);
         } catch (error) {
           failedAt = performance.now();
@@ -73,24 +73,24 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
       },
     );
     let previousConfigurations: string | undefined;
-    const watcher = startBackgroundLoop(
+    const scanLoop = startBackgroundLoop(
       { name: `store ${name}`, log, everyMs: config.api.storeScan },
       async (signal) => {
         const holdsLease = await runScanRound(boot, context, name, signal);
         const state = storeIndex.get(name)!;
-        const isTried = performance.now() - failedAt < HOUR_MS;
-        if (holdsLease && !isTried && isMeasurementDue(state)) sizes.wake();
+        const hasFailedRecently = performance.now() - failedAt < HOUR_MS;
+        if (holdsLease && !hasFailedRecently && isMeasurementDue(state)) measurementLoop.wake();
         const configurations = state.measures?.configurations;
         if (previousConfigurations !== undefined && previousConfigurations !== configurations)
           context.onConfigured();
         previousConfigurations = configurations;
       },
     );
-    return [watcher, sizes];
+    return [scanLoop, measurementLoop];
   });
   return {
     async stop() {
-      await Promise.all(rounds.map((round) => round.stop()));
+      await Promise.all(backgroundLoops.map((round) => round.stop()));
       // If Redis is unavailable, the leases expire by themselves.
       await waitForAllWithTimeout(
         stores.names.map((name) => coordinator.release(name)),
@@ -127,21 +127,21 @@ export async function runScanRound(
   const maxFolders = Math.ceil(storeListings * Math.max(1, storeScan / MINUTE_MS));
   // After an outage any cluster may have new snapshots, so everything is scanned.
   const wasUnavailable = storeIndex.get(name)!.error !== undefined;
-  const now =
+  const storeState =
     initialScan ??
     (await (wasUnavailable
       ? storeIndex.scan(name, signal)
       : storeIndex.scanDueClusters(name, maxFolders, signal)));
-  await coordinator.publish(now, durationMs);
+  await coordinator.publish(storeState, durationMs);
   // Another replica may be able to reach the store.
-  if (now.error !== undefined) await coordinator.release(name);
-  await emitReachability(redis, now);
-  await emitFoundSnapshots(context, now);
+  if (storeState.error !== undefined) await coordinator.release(name);
+  await emitReachabilityOnChange(redis, storeState);
+  await emitFoundSnapshots(context, storeState);
   return true;
 }
 
 /** Measures the store, and repeats until each cluster's newest verified snapshot has all its objects. */
-async function measureUntilNewestIsComplete(
+async function measureStoreAndLogIncomplete(
   { log }: Pick<Boot, 'log'>,
   redis: RedisHandle,
   storeIndex: StoreIndexService,
@@ -151,7 +151,7 @@ async function measureUntilNewestIsComplete(
   for (;;) {
     const incompleteSnapshots = await storeIndex.measure(name, signal);
     if (incompleteSnapshots.length === 0) {
-      const { asOf, ...sizes } = sumSizes(storeIndex.get(name)!)!;
+      const { asOf, ...sizes } = sumMeasuredStoreSizes(storeIndex.get(name)!)!;
       await recordDailySizes(redis, name, { day: asOf.slice(0, 10), ...sizes });
       return;
     }
@@ -172,8 +172,8 @@ function isMeasurementDue({ measures, contents, error, scannedAt }: StoreState):
   if (error !== undefined || scannedAt === undefined) return false;
   if (measures === undefined) return true;
   const objects = [...measures.folders.values()].reduce((sum, folder) => sum + folder.objects, 0);
-  const restMs = Math.min(DAY_MS, HOUR_MS * Math.max(1, objects / HOURLY_OBJECTS));
-  if (Date.now() - measures.at.getTime() > restMs) return true;
+  const measurementIntervalMs = Math.min(DAY_MS, HOUR_MS * Math.max(1, objects / HOURLY_OBJECTS));
+  if (Date.now() - measures.at.getTime() > measurementIntervalMs) return true;
   return objects <= CHEAP_OBJECTS && countSnapshots(measures.contents) !== countSnapshots(contents);
 }
 
@@ -196,15 +196,15 @@ const LATE_MS = 24 * 60 * 60_000;
  */
 export async function emitFoundSnapshots(
   { redis, queues, isCopy }: FoundSnapshotsContext,
-  now: StoreState,
+  storeState: StoreState,
 ): Promise<void> {
-  const queue = queues.backups.get(now.name);
-  if (queue === undefined || now.error !== undefined) return;
-  const markers = keys.schedule(redis.prefix, `found/${now.name}`);
+  const queue = queues.backups.get(storeState.name);
+  if (queue === undefined || storeState.error !== undefined) return;
+  const seenIdsKey = keys.schedule(redis.prefix, `found/${storeState.name}`);
   // A Map, because a cluster may be named `constructor`.
-  const seenIdsByCluster = new Map(Object.entries(await orRedisError(redis.client.hgetall(markers))));
-  const isFirstLook = !seenIdsByCluster.has(FIRST_SCAN);
-  for (const [folder, indexedCluster] of now.contents) {
+  const seenIdsByCluster = new Map(Object.entries(await orRedisError(redis.client.hgetall(seenIdsKey))));
+  const isFirstScan = !seenIdsByCluster.has(FIRST_SCAN);
+  for (const [folder, indexedCluster] of storeState.contents) {
     const { cluster } = indexedCluster;
     const newSnapshots = findNewSnapshots(
       [...indexedCluster.newest.values()],
@@ -212,26 +212,28 @@ export async function emitFoundSnapshots(
     );
     if (newSnapshots.length === 0) continue;
     // The new snapshot may belong to a backup job that has not finished yet.
-    if (!isFirstLook && (await isUnfinished(await findCurrentBackup(redis, queue, now.name, cluster))))
+    if (!isFirstScan && (await isUnfinished(await findCurrentBackup(redis, queue, storeState.name, cluster))))
       continue;
-    if (!isFirstLook) {
-      const copyFlags = await Promise.all(newSnapshots.map(({ id }) => isCopy(now.name, folder, id)));
+    if (!isFirstScan) {
+      const copyFlags = await Promise.all(newSnapshots.map(({ id }) => isCopy(storeState.name, folder, id)));
       await emitExternalSnapshots(
         redis,
         queue,
-        now.name,
+        storeState.name,
         newSnapshots.filter((_, at) => !copyFlags[at]),
       );
     }
-    await orRedisError(redis.client.hset(markers, cluster, listRecentIds(indexedCluster).join(' ')));
+    await orRedisError(
+      redis.client.hset(seenIdsKey, cluster, listCutoffAndRecentIds(indexedCluster).join(' ')),
+    );
   }
-  if (isFirstLook) await orRedisError(redis.client.hset(markers, FIRST_SCAN, new Date().toISOString()));
+  if (isFirstScan) await orRedisError(redis.client.hset(seenIdsKey, FIRST_SCAN, new Date().toISOString()));
 }
 
 /** This hash field cannot collide with a cluster, because cluster names are never empty. */
 const FIRST_SCAN = '';
 
-/** The snapshots that were not seen before, oldest first. @param knownIds the result of {@link listRecentIds} */
+/** The snapshots that were not seen before, oldest first. @param knownIds the result of {@link listCutoffAndRecentIds} */
 function findNewSnapshots(snapshots: readonly SnapshotView[], knownIds: readonly string[]): SnapshotView[] {
   const [oldestId = ''] = knownIds;
   const seenIds = new Set(knownIds);
@@ -242,14 +244,13 @@ function findNewSnapshots(snapshots: readonly SnapshotView[], knownIds: readonly
 
 /**
  * Returns a cutoff (24 hours before the newest snapshot, formatted like an id), followed by the snapshot ids after it.
- * If that period has more snapshots
- * than the index holds, the list starts at the oldest indexed one.
+ * If that period has more snapshots than the index holds, the list starts at the oldest indexed one.
  */
-function listRecentIds(indexedCluster: ClusterSnapshots): string[] {
+function listCutoffAndRecentIds(indexedCluster: ClusterSnapshots): string[] {
   const ids = [...indexedCluster.newest.keys()];
-  const day = new Date(parseIdTime(ids.at(-1)!).getTime() - LATE_MS);
-  const dayBegan = day.toISOString().toLowerCase().replaceAll(/[-:.]/g, '');
-  const startId = listOlderIds(indexedCluster).length > 0 && ids[0]! > dayBegan ? ids[0]! : dayBegan;
+  const cutoffTime = new Date(parseIdTime(ids.at(-1)!).getTime() - LATE_MS);
+  const cutoffId = cutoffTime.toISOString().toLowerCase().replaceAll(/[-:.]/g, '');
+  const startId = listOlderIds(indexedCluster).length > 0 && ids[0]! > cutoffId ? ids[0]! : cutoffId;
   return [startId, ...ids.filter((id) => id > startId)];
 }
 
@@ -260,7 +261,12 @@ async function emitExternalSnapshots(
   newSnapshots: readonly SnapshotView[],
 ): Promise<void> {
   if (newSnapshots.length === 0) return;
-  const ownSnapshots = await listCommittedSince(redis, store, queue, Date.parse(newSnapshots[0]!.time));
+  const ownSnapshots = await listWorkerSnapshotIdsSince(
+    redis,
+    store,
+    queue,
+    Date.parse(newSnapshots[0]!.time),
+  );
   for (const { id, cluster, proof, time, endedKeys } of newSnapshots) {
     const eventData = { cluster, store, snapshot: id, proof, time, ...(endedKeys && { endedKeys }) };
     if (!ownSnapshots.has(id)) await emitOnce(redis, 'snapshot.found', eventData);
@@ -270,7 +276,7 @@ async function emitExternalSnapshots(
 /**
  * Snapshots that our workers committed since the given time, including those whose job has not finished yet.
  */
-async function listCommittedSince(
+async function listWorkerSnapshotIdsSince(
   redis: RedisHandle,
   store: string,
   queue: BackupsQueue,
@@ -282,11 +288,11 @@ async function listCommittedSince(
     redis.client.zrangebyscore(queue.toKey('completed'), since - 10 * 60_000, '+inf'),
   );
   const jobs = await Promise.all(ids.map((id) => queue.getJob(id)));
-  const committedBackups = jobs.flatMap((job) => {
+  const committedSnapshotIds = jobs.flatMap((job) => {
     const result = backupResultSchema.safeParse(job?.returnvalue);
     return result.success ? [result.data.snapshot] : [];
   });
-  return new Set([...arrivals.map(({ snapshot }) => snapshot), ...committedBackups]);
+  return new Set([...arrivals.map(({ snapshot }) => snapshot), ...committedSnapshotIds]);
 }
 
 /**
@@ -299,9 +305,11 @@ export async function emitLifecycleRuleWarning(
 ): Promise<void> {
   if (rules === undefined) return;
   const { client, prefix } = redis;
-  const now = rules.map(({ message }) => message).join('\n');
-  const previousState = await orRedisError(client.set(keys.schedule(prefix, `rules/${name}`), now, 'GET'));
-  if (rules.length === 0 || previousState === now) return;
+  const currentRuleMessages = rules.map(({ message }) => message).join('\n');
+  const previousState = await orRedisError(
+    client.set(keys.schedule(prefix, `rules/${name}`), currentRuleMessages, 'GET'),
+  );
+  if (rules.length === 0 || previousState === currentRuleMessages) return;
   await emitEvent(redis, 'store.endangered', {
     store: name,
     rules: rules.map(({ rule, does, afterDays, message }) => ({ rule, does, afterDays, message })),
@@ -309,12 +317,12 @@ export async function emitLifecycleRuleWarning(
 }
 
 /** Emits `store.unreachable` or `store.reachable` when the state changes, once across all replicas. */
-async function emitReachability(redis: RedisHandle, { name, error }: StoreState): Promise<void> {
+async function emitReachabilityOnChange(redis: RedisHandle, { name, error }: StoreState): Promise<void> {
   const { client, prefix } = redis;
-  const now = error === undefined ? 'reachable' : 'unreachable';
+  const currentState = error === undefined ? 'reachable' : 'unreachable';
   const key = keys.schedule(prefix, `store/${name}`);
-  const previousState = await orRedisError(client.set(key, now, 'GET'));
-  if (previousState === now || (previousState === null && error === undefined)) return;
+  const previousState = await orRedisError(client.set(key, currentState, 'GET'));
+  if (previousState === currentState || (previousState === null && error === undefined)) return;
   if (error === undefined) await emitEvent(redis, 'store.reachable', { store: name });
   else await emitEvent(redis, 'store.unreachable', { store: name, error });
 }

@@ -5,7 +5,7 @@ import { isKlosetError } from '@etcd-kloset/errors';
 import { type Logger } from '@etcd-kloset/platform';
 import express, { type Express, type Router } from 'express';
 import { type RequestHandler } from 'express';
-import { PAGE, createSecurityHeadersMiddleware } from '../http/middleware.ts';
+import { PAGE_CSP_DIRECTIVES, createSecurityHeadersMiddleware } from '../http/middleware.ts';
 import { type Queues } from '../queues/queues.ts';
 import { type RedisMonitor } from '../redis/redis-monitor.ts';
 
@@ -34,11 +34,16 @@ export function createBullBoardRouter(
   const board = serverAdapter.getRouter() as Express;
   board.disable('x-powered-by');
   const router = express.Router({ caseSensitive: true });
-  router.use(BASE, guard, createSecurityHeadersMiddleware(PAGE), (_request, _response, next) => {
-    // A reload of the configuration may have added or removed webhooks.
-    dashboard.replaceQueues(listQueues(queues));
-    redisMonitor.runIfAvailable(() => Promise.resolve()).then(() => next(), next);
-  });
+  router.use(
+    BASE,
+    guard,
+    createSecurityHeadersMiddleware(PAGE_CSP_DIRECTIVES),
+    (_request, _response, next) => {
+      // A reload of the configuration may have added or removed webhooks.
+      dashboard.replaceQueues(listQueues(queues));
+      redisMonitor.runIfAvailable(() => Promise.resolve()).then(() => next(), next);
+    },
+  );
   router.use(BASE, board);
   return router;
 }
@@ -69,13 +74,13 @@ interface BoardError {
  */
 function createBoardErrorHandler(log: Pick<Logger, 'error'>): (error: Error) => BoardError {
   return (error) => {
-    const isMistake = isInvalidJobError(error) || isBodyParserError(error);
-    if (!isMistake) log.error('The queue dashboard failed.', { error });
+    const isClientError = isInvalidJobError(error) || isBodyParserError(error);
+    if (!isClientError) log.error('The queue dashboard failed.', { error });
     return {
-      status: isMistake ? 400 : 500,
+      status: isClientError ? 400 : 500,
       body: {
         error: { key: 'ERRORS.INTERNAL_SERVER_ERROR' },
-        message: isMistake ? error.message : 'Internal server error. See the API log.',
+        message: isClientError ? error.message : 'Internal server error. See the API log.',
       },
     };
   };

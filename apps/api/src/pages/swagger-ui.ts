@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import express, { type Router } from 'express';
 import { type RateLimitService } from '../auth/rate-limit.service.ts';
-import { PAGE, createSecurityHeadersMiddleware } from '../http/middleware.ts';
+import { PAGE_CSP_DIRECTIVES, createSecurityHeadersMiddleware } from '../http/middleware.ts';
 
 /** Served from the npm package, so that the page loads nothing from other hosts. */
 const ASSETS: Readonly<Record<string, string>> = {
@@ -50,7 +50,7 @@ export function createSwaggerRouter(rateLimits: RateLimitService): Router {
     await rateLimits.chargeAddress(request);
     next();
   });
-  router.use(['/docs', '/docs/*path'], createSecurityHeadersMiddleware(PAGE));
+  router.use(['/docs', '/docs/*path'], createSecurityHeadersMiddleware(PAGE_CSP_DIRECTIVES));
   router.get('/docs', (_request, response) => {
     response.type('html').send(PAGE_HTML);
   });

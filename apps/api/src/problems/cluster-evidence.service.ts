@@ -1,30 +1,35 @@
 import {
   type ClusterEvidence,
-  buildFollowerToken,
+  buildStoppedFollowerAckToken,
   type MaintenanceEvidence,
   isAcknowledged,
-  buildMassDeletionToken,
+  buildMassDeletionAckToken,
   type ProblemCode,
   type ProblemList,
-  searchDataLoss,
+  findDataLossBySnapshotId,
   searchHostFiles,
 } from '@etcd-kloset/catalog';
 import { type LastRuns, type RedisHandle, toRedisError } from '@etcd-kloset/jobs/internal';
-import { acknowledge, type Cluster, clusterByName, readAcknowledgements } from '@etcd-kloset/kloset';
+import {
+  storeAcknowledgements,
+  type Cluster,
+  clusterByName,
+  readAcknowledgements,
+} from '@etcd-kloset/kloset';
 import {
   BOOT,
   type Boot,
   getEffectiveRpoSeconds,
-  findScheduleWarning,
-  haveDifferentTargets,
+  findScheduleMissesRpoWarning,
+  haveDifferentBackupTargets,
   type RegisteredCluster,
 } from '@etcd-kloset/platform';
 import { withTimeoutOr } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { LRUCache } from 'lru-cache';
-import { listDrilledStores } from '../maintenance/drilled-stores.ts';
+import { listStoresExpectingDrills } from '../maintenance/drilled-stores.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
-import { computeLagThresholdSeconds, computeRpoTimes } from '../schedules/rpo.ts';
+import { computeLagThresholdSeconds, computeRpoDeadlines } from '../schedules/rpo.ts';
 import { waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
 import { getSnapshotEvidence } from '../store-index/read-snapshot-list-entry.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
@@ -40,7 +45,11 @@ const DRILL_DELAY_MS = 6 * 3_600_000;
 /** How soon an acknowledgement from another replica or from the command line takes effect. */
 const ACKNOWLEDGEMENTS_MS = 5000;
 /** The problems that only a measurement of the store finds. */
-const MEASURED: readonly ProblemCode[] = ['backup.incomplete', 'change-log.unusable', 'change-log.mismatch'];
+const MEASUREMENT_PROBLEM_CODES: readonly ProblemCode[] = [
+  'backup.incomplete',
+  'change-log.unusable',
+  'change-log.mismatch',
+];
 
 /**
  * Gathers the evidence about one cluster from the store index and from Redis. It only collects facts, and does not
@@ -62,7 +71,7 @@ export class ClusterEvidenceService {
   /** Cached, because finding the longest interval of a schedule is slow (several milliseconds). */
   readonly #scheduleWarnings = new LRUCache<string, { warning: string | undefined }>({ max: 10_000 });
   readonly #hostFiles = new SnapshotSearches(searchHostFiles);
-  readonly #dataLosses = new SnapshotSearches(searchDataLoss);
+  readonly #dataLosses = new SnapshotSearches(findDataLossBySnapshotId);
 
   async read(
     cluster: RegisteredCluster,
@@ -72,7 +81,7 @@ export class ClusterEvidenceService {
     const { name, store, followSeconds } = cluster;
     const [runs, record] = await Promise.all([
       this.runHistory.readCached(store),
-      this.#readRecord(name, now),
+      this.#readRegistrationRecord(name, now),
     ]);
     const state = this.storeIndex.get(store);
     const {
@@ -92,12 +101,12 @@ export class ClusterEvidenceService {
     const deletion = runs?.massDeletions.get(name);
     const deletions = deletion === undefined ? [] : [...(deletion.earlier ?? []), deletion];
     const tokens = [
-      ...deletions.map(buildMassDeletionToken),
-      ...(silentFollower ? [buildFollowerToken(silentFollower)] : []),
+      ...deletions.map(buildMassDeletionAckToken),
+      ...(silentFollower ? [buildStoppedFollowerAckToken(silentFollower)] : []),
     ];
-    const acknowledgements = await this.#readAcknowledged(cluster, tokens, previous);
+    const acknowledgements = await this.#readAcknowledgedTokens(cluster, tokens, previous);
     const latestEvidence = newestSnapshot && getSnapshotEvidence(newestSnapshot);
-    const [key, openCluster] = [`${store} ${name}`, () => this.#open(cluster)];
+    const [key, openCluster] = [`${store} ${name}`, () => this.#openClusterInStore(cluster)];
     const [hostFiles, loss] = await Promise.all([
       latestEvidence?.needsHostFiles === true
         ? this.#hostFiles.read(key, latestEvidence.id, openCluster)
@@ -117,7 +126,7 @@ export class ClusterEvidenceService {
     // Also recognize a previous BackupTarget's snapshot by its labels. `inheritedSnapshot` can miss it: the backup can
     // finish after the new target was registered, and Redis can lose the record.
     const otherTargetSnapshot = [newestSnapshot, restorableSnapshot].find(
-      (view) => view && haveDifferentTargets(view.labels, cluster.labels),
+      (view) => view && haveDifferentBackupTargets(view.labels, cluster.labels),
     );
     const takenAt = restorableSnapshot && Date.parse(restorableSnapshot.time);
     return {
@@ -128,7 +137,7 @@ export class ClusterEvidenceService {
         warnAgeMs:
           rpoSeconds &&
           takenAt &&
-          computeRpoTimes(cluster, rpoSeconds, takenAt, indexedCluster).atRiskFrom - takenAt,
+          computeRpoDeadlines(cluster, rpoSeconds, takenAt, indexedCluster).atRiskFrom - takenAt,
         warnDrillAgeMs:
           newestSnapshot &&
           this.#findDrillAgeLimit(store, runs, drill === undefined ? record : undefined, now),
@@ -172,7 +181,7 @@ export class ClusterEvidenceService {
         ...(hostFiles === undefined ? (['host-files.missing'] as const) : []),
         // Redis keeps only the most recent mass deletions, so the absence of one does not resolve its problem.
         'etcd.mass-deletion',
-        ...(state?.measures === undefined ? MEASURED : []),
+        ...(state?.measures === undefined ? MEASUREMENT_PROBLEM_CODES : []),
         ...(runs === undefined ? (['drill.overdue'] as const) : []),
         ...(isFollowerUnknown ? (['change-log.lagging'] as const) : []),
         ...(drill === undefined ? (['drill.failed'] as const) : []),
@@ -193,7 +202,7 @@ export class ClusterEvidenceService {
 
   /** Stores acknowledgements in the cluster's store. @throws StorageError */
   async acknowledge(cluster: RegisteredCluster, added: readonly string[]): Promise<void> {
-    const tokens = await acknowledge(await this.#open(cluster), added);
+    const tokens = await storeAcknowledgements(await this.#openClusterInStore(cluster), added);
     this.#acknowledged.set(cluster.name, { tokens, readAt: performance.now() });
   }
 
@@ -201,29 +210,29 @@ export class ClusterEvidenceService {
    * Returns the tokens of the acknowledged problems. It reads the store only while a problem is still unacknowledged.
    * @returns undefined if the store has never answered
    */
-  async #readAcknowledged(
+  async #readAcknowledgedTokens(
     cluster: RegisteredCluster,
     newTokens: readonly string[],
     previous: ProblemList | undefined,
   ): Promise<readonly string[] | undefined> {
     const { name, store } = cluster;
     const cachedAcknowledgements = this.#acknowledged.get(name);
-    const acknowledgedProblems = previous?.problems.filter(
+    const acknowledgeableProblems = previous?.problems.filter(
       ({ acknowledgement, clusters }) => acknowledgement && clusters[0] === name,
     );
     const tokens = [
       ...newTokens,
-      ...(acknowledgedProblems?.map(({ acknowledgement }) => acknowledgement) ?? []),
+      ...(acknowledgeableProblems?.map(({ acknowledgement }) => acknowledgement) ?? []),
     ];
-    const isWaiting = tokens.some(
+    const hasUnacknowledgedProblem = tokens.some(
       (token) => token !== undefined && !isAcknowledged(token, cachedAcknowledgements?.tokens),
     );
     const isFresh =
       cachedAcknowledgements !== undefined &&
       performance.now() - cachedAcknowledgements.readAt < ACKNOWLEDGEMENTS_MS;
-    if (!isWaiting || isFresh || this.storeIndex.get(store)?.error !== undefined)
+    if (!hasUnacknowledgedProblem || isFresh || this.storeIndex.get(store)?.error !== undefined)
       return cachedAcknowledgements?.tokens;
-    const pendingRead = this.#open(cluster)
+    const pendingRead = this.#openClusterInStore(cluster)
       .then(readAcknowledgements)
       .catch(() => undefined);
     const storedTokens = await withTimeoutOr(pendingRead, STORE_TIMEOUT_MS, () => undefined);
@@ -234,12 +243,12 @@ export class ClusterEvidenceService {
     return allTokens;
   }
 
-  async #open({ name, store }: RegisteredCluster): Promise<Cluster> {
+  async #openClusterInStore({ name, store }: RegisteredCluster): Promise<Cluster> {
     const openedStore = await this.boot.stores.open(store, 'read');
     return clusterByName(openedStore.store, openedStore.ring, name);
   }
 
-  async #readRecord(name: string, now: Date): Promise<ClusterRecord | undefined> {
+  async #readRegistrationRecord(name: string, now: Date): Promise<ClusterRecord | undefined> {
     try {
       this.#records.set(
         name,
@@ -258,7 +267,7 @@ export class ClusterEvidenceService {
     undrilled: ClusterRecord | undefined,
     now: Date,
   ): number | undefined {
-    const config = listDrilledStores(this.boot.config).find(({ name }) => name === store);
+    const config = listStoresExpectingDrills(this.boot.config).find(({ name }) => name === store);
     if (config === undefined || runs === undefined || runs.drills.size === 0) return undefined;
     const limitMs = config.maintenance.drillEvery + DRILL_DELAY_MS;
     return undrilled !== undefined && +now - Date.parse(undrilled.registeredAt) < limitMs
@@ -270,7 +279,7 @@ export class ClusterEvidenceService {
     if (schedule === undefined || schedule.paused) return undefined;
     const key = `${objectiveSeconds ?? ''} ${schedule.timeZone} ${schedule.cron}`;
     const cachedWarning = this.#scheduleWarnings.get(key) ?? {
-      warning: findScheduleWarning({ schedule, objectiveSeconds }),
+      warning: findScheduleMissesRpoWarning({ schedule, objectiveSeconds }),
     };
     this.#scheduleWarnings.set(key, cachedWarning);
     return cachedWarning.warning;

@@ -49,7 +49,7 @@ export async function recordRegistration(
  * Records when each cluster was first seen and when its continuous backup was enabled, unless Redis already has these
  * times. Clusters from the configuration file, for example, get them here.
  */
-export async function recordFirstSightings(
+export async function recordClusterFirstSeenTimes(
   { client, prefix }: RedisHandle,
   clusters: readonly RegisteredCluster[],
   now: Date,

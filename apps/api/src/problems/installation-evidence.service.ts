@@ -34,7 +34,7 @@ const DRILL_RETRY_MS = 25 * 60 * MINUTE_MS;
 /** Only a failed backup shows these errors, because the API's probe only reads and may use other credentials than the workers. */
 const REJECTED_WRITES: readonly string[] = ['storage.denied', 'storage.read-only', 'storage.bad-credentials'];
 const REPORTED_CODES: readonly ProblemCode[] = ['restore.failed', 'restore.stuck', 'restore.refused'];
-const IN_REDIS: readonly ProblemCode[] = [
+const REDIS_DEPENDENT_CODES: readonly ProblemCode[] = [
   ...REPORTED_CODES,
   'store.full',
   'worker.stopped',
@@ -77,11 +77,11 @@ export class InstallationEvidenceService {
     const { stores, registry } = this.boot;
     const [probe, redisEvidence, runs] = await Promise.all([
       stores.health(name),
-      this.#tryReadFromRedis(() => this.#readStoreQueues(name, maxWaitMs)),
+      this.#tryReadFromRedis(() => this.#readStoreQueueEvidence(name, maxWaitMs)),
       this.runHistory.readCached(name),
     ]);
     const { error, endangeredBy, measures, contents, scannedAt } = this.storeIndex.get(name)!;
-    const areOthersKnown = registered !== undefined && scannedAt !== undefined && runs !== undefined;
+    const canAssessOtherClusters = registered !== undefined && scannedAt !== undefined && runs !== undefined;
     const hasRuns = runs !== undefined && ((runs.prune ?? runs.check) !== undefined || runs.drills.size > 0);
     const sources = listReplications(this.boot.config).filter(({ to }) => to === name);
     const comparisons = [...this.copies.comparisons.values()].filter(({ to }) => to === name);
@@ -113,19 +113,22 @@ export class InstallationEvidenceService {
         [...contents.values()]
           .filter(({ cluster }) => registered.get(cluster) !== name)
           .map(({ cluster }) => ({ name: cluster, ...toMaintenanceEvidence(runs, cluster) })),
-      failedTasks: [...this.#listFailedTasks(name, runs, now), ...(redisEvidence?.failedTasks ?? [])],
+      failedTasks: [
+        ...this.#listFailedOrOverdueTasks(name, runs, now),
+        ...(redisEvidence?.failedTasks ?? []),
+      ],
       copies: comparisons.map(({ from, late, failed }) => ({
         from,
         late: [...new Set(late.map(({ cluster }) => cluster))],
         failed,
       })),
       undecided: [
-        ...(redisEvidence === undefined ? IN_REDIS : []),
+        ...(redisEvidence === undefined ? REDIS_DEPENDENT_CODES : []),
         ...(redisEvidence?.awaitsWorkers !== false || !hasRuns ? (['maintenance.failed'] as const) : []),
         ...(registered === undefined ? (['cluster.left-out'] as const) : []),
-        ...(!areOthersKnown || runs.check === undefined ? (['store.damaged'] as const) : []),
-        ...(!areOthersKnown || runs.prune === undefined ? (['retention.stopped'] as const) : []),
-        ...(!areOthersKnown || runs.drills.size === 0 ? (['drill.failed'] as const) : []),
+        ...(!canAssessOtherClusters || runs.check === undefined ? (['store.damaged'] as const) : []),
+        ...(!canAssessOtherClusters || runs.prune === undefined ? (['retention.stopped'] as const) : []),
+        ...(!canAssessOtherClusters || runs.drills.size === 0 ? (['drill.failed'] as const) : []),
         ...(endangeredBy === undefined ? (['store.endangered'] as const) : []),
         ...(measures === undefined ? (['lock.expiring', 'cluster.left-out'] as const) : []),
         ...(comparisons.length < sources.length ? (['copy.lagging', 'copy.failed'] as const) : []),
@@ -141,8 +144,11 @@ export class InstallationEvidenceService {
       const statuses = await Promise.all(
         boot.config.webhooks.map(async ({ name }) => ({ name, ...(await deliveries.status(name)) })),
       );
-      const hasNoStatus = statuses.some(({ lastSuccessAt, error }) => (lastSuccessAt ?? error) === undefined);
-      const isLogLost = hasNoStatus && statuses.every(({ lastSuccessAt }) => lastSuccessAt === undefined);
+      const hasWebhookWithoutStatus = statuses.some(
+        ({ lastSuccessAt, error }) => (lastSuccessAt ?? error) === undefined,
+      );
+      const mayHaveLostDeliveryLog =
+        hasWebhookWithoutStatus && statuses.every(({ lastSuccessAt }) => lastSuccessAt === undefined);
       return {
         unservedQueues: await findUnservedQueues(redis, [CHUNKS_QUEUE], maxWaitMs),
         hasFollower: await hasLiveFollower(redis),
@@ -152,14 +158,14 @@ export class InstallationEvidenceService {
         reported: items,
         undecided: [
           ...(hasReporter ? [] : REPORTED_CODES),
-          ...(isLogLost ? (['channel.failing'] as const) : []),
+          ...(mayHaveLostDeliveryLog ? (['channel.failing'] as const) : []),
         ],
       };
     });
-    return { undecided: IN_REDIS, ...redisEvidence, configurationError: boot.live.rejection };
+    return { undecided: REDIS_DEPENDENT_CODES, ...redisEvidence, configurationError: boot.live.rejection };
   }
 
-  async #readStoreQueues(store: string, maxWaitMs: number) {
+  async #readStoreQueueEvidence(store: string, maxWaitMs: number) {
     const { redis } = this;
     const { kind } = this.boot.stores.config(store);
     const backupQueues = [backupsQueue(store), putsQueue({ store, kind })];
@@ -185,7 +191,7 @@ export class InstallationEvidenceService {
     };
   }
 
-  #listFailedTasks(
+  #listFailedOrOverdueTasks(
     store: string,
     runs: LastRuns | undefined,
     now: Date,

@@ -13,7 +13,7 @@ const NEVER_RESOLVED =
  *
  * @returns false if there are such alerts, but the problem list is still too incomplete to match them
  */
-export async function adoptLegacyIncidents(
+export async function tryImportLegacyAlerts(
   { client, prefix }: RedisHandle,
   state: SharedState,
   round: Round,
@@ -41,7 +41,7 @@ export async function adoptLegacyIncidents(
       const incident = [...unnotifiedIncidents].find((each) => isSameProblem(alert, each));
       if (incident !== undefined) unnotifiedIncidents.delete(incident);
       const data =
-        incident?.data ?? (NEVER_RESOLVED.test(alert) ? undefined : describeEndedAlert(alert, list.time));
+        incident?.data ?? (NEVER_RESOLVED.test(alert) ? undefined : toPlaceholderIncident(alert, list.time));
       if (data !== undefined)
         notifiedIncidents.push({ data, dedupKey: buildDedupKey(channel.source, alert) });
     }
@@ -58,12 +58,14 @@ export async function adoptLegacyIncidents(
 function isSameProblem(alert: string, { data: { code, store, clusters } }: NotifiedIncident): boolean {
   const [type = '', alertStore, ...remainingParts] = alert.split('/');
   const isAboutStore = type.startsWith('store.') || type.startsWith('copy.');
-  const isInPlace = isAboutStore ? alertStore === store : clusters.includes(remainingParts.join('/'));
-  return isInPlace && PROBLEM_KINDS[code as ProblemCode].events.includes(type);
+  const matchesStoreOrCluster = isAboutStore
+    ? alertStore === store
+    : clusters.includes(remainingParts.join('/'));
+  return matchesStoreOrCluster && PROBLEM_KINDS[code as ProblemCode].events.includes(type);
 }
 
 /** An incident that matches no problem, so that the next round resolves it. */
-function describeEndedAlert(alert: string, since: string): NotifiedIncident['data'] {
+function toPlaceholderIncident(alert: string, since: string): NotifiedIncident['data'] {
   const [code = ''] = alert.split('/');
   return {
     problem: alert,

@@ -1,4 +1,4 @@
-import { toNotifiedAddress } from './notified-address.ts';
+import { toShareableStoreAddress } from './notified-address.ts';
 
 describe("a store's address in a notification", () => {
   it.each([
@@ -11,7 +11,7 @@ describe("a store's address in a notification", () => {
     ['s3://b/main?endpoint=https%3A%2F%2Fme%3Asecret%40minio', 's3://b/main'],
     ['/var/lib/store', '/var/lib/store'],
   ])('has what another machine needs, and no secret: %s', async (url, address) => {
-    expect(await toNotifiedAddress(url)).toBe(address);
+    expect(await toShareableStoreAddress(url)).toBe(address);
   });
 
   it.each([
@@ -22,7 +22,7 @@ describe("a store's address in a notification", () => {
   ])('has the endpoint that comes only from AWS_ENDPOINT_URL: %s', async (url, address) => {
     process.env['AWS_ENDPOINT_URL'] = 'http://me:secret@127.0.0.1:9000';
     try {
-      expect(await toNotifiedAddress(url)).toBe(address);
+      expect(await toShareableStoreAddress(url)).toBe(address);
     } finally {
       delete process.env['AWS_ENDPOINT_URL'];
     }

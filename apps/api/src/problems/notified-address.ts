@@ -3,7 +3,7 @@ import { type Boot } from '@etcd-kloset/platform';
 import { redactUrl, toPortableAddress, withExplicitEndpoint } from '@etcd-kloset/storage';
 
 /** Returns a store's address for the command in a notification: with its region and endpoint, but without secrets or local files. */
-export async function toNotifiedAddress(configured: string): Promise<string> {
+export async function toShareableStoreAddress(configured: string): Promise<string> {
   const url = await withExplicitEndpoint(configured);
   const [query = ''] = /\?.*/s.exec(url) ?? [];
   // The text before an `@` may be a password, in the address or in its endpoint.
@@ -11,14 +11,14 @@ export async function toNotifiedAddress(configured: string): Promise<string> {
 }
 
 /** The addresses of the stores for whose problems there is a recovery command, by the store's name. */
-export async function listNotifiedAddresses(
+export async function getRecoveryStoreAddresses(
   stores: Boot['stores'],
   problems: readonly Problem[],
 ): Promise<ReadonlyMap<string, string>> {
   const addresses = new Map<string, string>();
   for (const name of stores.names) {
     if (problems.some(({ store, restorePoint }) => store === name && restorePoint !== undefined))
-      addresses.set(name, await toNotifiedAddress(stores.config(name).url));
+      addresses.set(name, await toShareableStoreAddress(stores.config(name).url));
   }
   return addresses;
 }

@@ -13,7 +13,12 @@ import { updateMonitoringRecord } from '@etcd-kloset/kloset';
 import { type Boot, probeRedisWrite } from '@etcd-kloset/platform';
 import { withTimeoutOr } from '@etcd-kloset/timing';
 import { withRedisTimeout } from '../redis/redis-monitor.ts';
-import { type NotifierBoot, openSharedFolder, type SharedState, STORE_TIMEOUT_MS } from './shared-state.ts';
+import {
+  type NotifierBoot,
+  openNotifierStateFolder,
+  type SharedState,
+  STORE_TIMEOUT_MS,
+} from './shared-state.ts';
 
 export type RedisEvidence = Pick<ServiceEvidence, 'redisError' | 'wasRedisEmptied'>;
 
@@ -26,7 +31,7 @@ interface StoreLease {
 const MAX_SETTLE_MS = 60_000;
 
 /** How long an outage must last to be reported: one scan of the stores, and at most a minute. */
-export function computeSettleMs({ api }: Boot['config']): number {
+export function computeOutageGraceMs({ api }: Boot['config']): number {
   return Math.min(api.storeScan, MAX_SETTLE_MS);
 }
 
@@ -85,7 +90,7 @@ export class NotifierElection {
     state.isRedisAvailable = true;
     if (isLeader && !this.#isLeader) {
       await this.#updateStoreLease(() => undefined);
-      isLeader = !this.#belongsToOther(this.#storeLease);
+      isLeader = !this.#isHeldByOtherReplica(this.#storeLease);
       await state.adoptFromRedis();
       await state.adoptFromStore();
     }
@@ -102,16 +107,16 @@ export class NotifierElection {
     this.#state.isRedisAvailable = false;
     this.#outageSince ??= performance.now();
     // The last leader has the newest state, so it gets the first chance at the lease.
-    const waitMs = this.#isLeader ? 0 : 2 * computeSettleMs(this.#boot.config);
+    const waitMs = this.#isLeader ? 0 : 2 * computeOutageGraceMs(this.#boot.config);
     if (performance.now() - this.#outageSince < waitMs) return;
     const leaseMs = this.#leaseMs;
     await this.#updateStoreLease((lease) =>
-      this.#belongsToOther(lease) || computeRemainingMs(lease) > leaseMs
+      this.#isHeldByOtherReplica(lease) || computeRemainingMs(lease) > leaseMs
         ? undefined
         : { replica: this.#id, until: new Date(Date.now() + 2 * leaseMs).toISOString() },
     );
     if (!this.#isLeader) await this.#state.adoptFromStore();
-    this.#isLeader = !this.#belongsToOther(this.#storeLease);
+    this.#isLeader = !this.#isHeldByOtherReplica(this.#storeLease);
   }
 
   /** A lease outlasts a round in which a receiver and the stores do not answer. */
@@ -134,7 +139,7 @@ export class NotifierElection {
       await client.del(keys.notifierLease(prefix));
   }
 
-  #belongsToOther(lease: StoreLease): boolean {
+  #isHeldByOtherReplica(lease: StoreLease): boolean {
     return lease.replica !== this.#id && computeRemainingMs(lease) > 0;
   }
 
@@ -148,7 +153,7 @@ export class NotifierElection {
   async #updateStoreLease(update: (lease: StoreLease) => StoreLease | undefined): Promise<void> {
     const updateLease = async (): Promise<void> => {
       try {
-        const folder = await openSharedFolder(this.#boot);
+        const folder = await openNotifierStateFolder(this.#boot);
         if (folder === undefined) return;
         const lease = await updateMonitoringRecord(folder, 'notifier', (current) => update(current ?? {}));
         this.#storeLease = lease ?? {};

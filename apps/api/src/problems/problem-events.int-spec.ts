@@ -2,9 +2,9 @@ import { type ClusterEvidence, listProblems, type ProblemList } from '@etcd-klos
 import { type CloudEvent, keys, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type RegisteredCluster } from '@etcd-kloset/platform';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
-import { computeLagThresholdSeconds, computeRpoTimes } from '../schedules/rpo.ts';
+import { computeLagThresholdSeconds, computeRpoDeadlines } from '../schedules/rpo.ts';
 import { type BackupsQueueOnRedis, startBackupsQueue } from '../spec-support/backups-queue.ts';
-import { readClusterRecord, recordFirstSightings, recordRegistration } from './cluster-records.ts';
+import { readClusterRecord, recordClusterFirstSeenTimes, recordRegistration } from './cluster-records.ts';
 import { emitProblemEvents } from './problem-events.ts';
 
 const START = Date.parse('2026-11-26T02:00:00Z');
@@ -55,7 +55,7 @@ await describeWith(requireRedis(), 'the events that follow from the problem list
       schedule: { cron: '0 2 * * *', timeZone: 'UTC', jitterSeconds: 0, paused: false },
     };
     const typesAt = async (now: number, backup: number, storeError?: string): Promise<string[]> => {
-      const { atRiskFrom } = computeRpoTimes(
+      const { atRiskFrom } = computeRpoDeadlines(
         nightly as RegisteredCluster,
         26 * 3600,
         +hour(backup),
@@ -96,7 +96,7 @@ await describeWith(requireRedis(), 'the events that follow from the problem list
       followSeconds: number | null = 60,
     ) => {
       const cluster = { name: 'prod', followSeconds: followSeconds ?? undefined } as RegisteredCluster;
-      await recordFirstSightings(redis, [cluster], minute(now));
+      await recordClusterFirstSeenTimes(redis, [cluster], minute(now));
       const follower = {
         storedUntil: storedUntil === undefined ? undefined : minute(storedUntil).toISOString(),
         maxLagMs: computeLagThresholdSeconds(followSeconds ?? 0) * 1000,

@@ -16,19 +16,27 @@ export async function emitProblemEvents(
   const { client, prefix } = redis;
   const [rpoKey, lagKey] = [keys.schedule(prefix, 'objectives'), keys.schedule(prefix, 'followed-behind')];
   const readHash = async (key: string) => new Map(Object.entries(await orRedisError(client.hgetall(key))));
-  const [phases, lags] = [await readHash(rpoKey), await readHash(lagKey)];
+  const [reportedRpoPhases, reportedLagStarts] = [await readHash(rpoKey), await readHash(lagKey)];
   const problemsByCluster = Map.groupBy(list.problems, (problem) => problem.clusters[0]);
   for (const cluster of clusters) {
     const { name } = cluster;
     const problems = problemsByCluster.get(name) ?? [];
     const updates = [
-      [rpoKey, phases.get(name), await emitRpoEvent(redis, cluster, problems, phases.get(name), list.time)],
-      [lagKey, lags.get(name), await emitLagEvent(redis, cluster, problems, lags.get(name), list.time)],
+      [
+        rpoKey,
+        reportedRpoPhases.get(name),
+        await emitRpoEvent(redis, cluster, problems, reportedRpoPhases.get(name), list.time),
+      ],
+      [
+        lagKey,
+        reportedLagStarts.get(name),
+        await emitLagEvent(redis, cluster, problems, reportedLagStarts.get(name), list.time),
+      ],
     ] as const;
-    for (const [key, previousProblem, currentProblem] of updates)
-      if (currentProblem !== previousProblem)
+    for (const [key, previousState, currentState] of updates)
+      if (currentState !== previousState)
         await orRedisError(
-          currentProblem === undefined ? client.hdel(key, name) : client.hset(key, name, currentProblem),
+          currentState === undefined ? client.hdel(key, name) : client.hset(key, name, currentState),
         );
   }
 }

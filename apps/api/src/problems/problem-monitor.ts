@@ -11,9 +11,9 @@ import {
 } from '@etcd-kloset/platform';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { DeliveryLog } from './delivery-log.ts';
-import { adoptLegacyIncidents } from './legacy-incidents.ts';
-import { listNotifiedAddresses } from './notified-address.ts';
-import { computeSettleMs, NotifierElection, type RedisEvidence } from './notifier-election.ts';
+import { tryImportLegacyAlerts } from './legacy-incidents.ts';
+import { getRecoveryStoreAddresses } from './notified-address.ts';
+import { computeOutageGraceMs, NotifierElection, type RedisEvidence } from './notifier-election.ts';
 import { SharedState } from './shared-state.ts';
 
 export interface MonitorSource {
@@ -69,19 +69,19 @@ export class ProblemMonitor {
 
   async #runRound(source: MonitorSource, signal: AbortSignal): Promise<void> {
     const { config, stores, fastRedis } = this.#boot;
-    const redis = await unlessAborted(this.#election.elect(), signal);
-    const derivedRound = await unlessAborted(source.derive(redis, this.state.current?.list), signal);
-    const addresses = await listNotifiedAddresses(stores, derivedRound.list.problems);
+    const redisEvidence = await unlessAborted(this.#election.elect(), signal);
+    const derivedRound = await unlessAborted(source.derive(redisEvidence, this.state.current?.list), signal);
+    const addresses = await getRecoveryStoreAddresses(stores, derivedRound.list.problems);
     const round: Round = {
       labels: derivedRound.labels,
       list: createSecretPathRedactor(config).hide(derivedRound.list),
       channels: listChannelSettings(config),
       findStoreAddress: (store) => addresses.get(store),
     };
-    const isRedisUsable = redis.redisError === undefined;
+    const isRedisUsable = redisEvidence.redisError === undefined;
     if (
       !this.#election.isLeader ||
-      (isRedisUsable && !(await adoptLegacyIncidents(fastRedis, this.state, round)))
+      (isRedisUsable && !(await tryImportLegacyAlerts(fastRedis, this.state, round)))
     ) {
       this.state.keepList(derivedRound.list);
       return;
@@ -107,7 +107,7 @@ export function reportWaitForRedis(boot: Boot): Background {
       const list = listProblems(evidence, {
         now: new Date(),
         previous,
-        settleMs: computeSettleMs(boot.config),
+        settleMs: computeOutageGraceMs(boot.config),
       });
       return Promise.resolve({ list, labels: new Map() });
     },

@@ -2,7 +2,7 @@ import {
   formatRecoveryCommand,
   type Problem,
   PROBLEM_KINDS,
-  selectProblems,
+  filterProblemsByCluster,
   SEVERITIES,
 } from '@etcd-kloset/catalog';
 import { type RedisHandle } from '@etcd-kloset/jobs/internal';
@@ -17,7 +17,7 @@ import { compareByKey, type Page, paginate } from '../http/pagination.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { ClusterEvidenceService } from './cluster-evidence.service.ts';
-import { listNotifiedAddresses } from './notified-address.ts';
+import { getRecoveryStoreAddresses } from './notified-address.ts';
 import { ProblemsService } from './problems.service.ts';
 import { saveReport } from './reported-problems.ts';
 
@@ -44,12 +44,14 @@ export class ProblemsController {
     const { list } = await this.problems.assess(clusters);
     const names = new Set(clusters.map(({ name }) => name));
     const isLimited = caller.clusters !== undefined || query.cluster !== undefined;
-    const problems = isLimited ? selectProblems(list, (name) => names.has(name), false) : list.problems;
+    const problems = isLimited
+      ? filterProblemsByCluster(list, (name) => names.has(name), false)
+      : list.problems;
     // An outage must not be on a later page than its hundreds of consequences.
     const sortKey = ({ severity, causedBy, id }: Problem): string =>
       `${SEVERITIES.indexOf(severity)} ${Number(causedBy !== undefined)} ${id}`.slice(0, 600);
     const page = paginate(problems.toSorted(compareByKey(sortKey)), sortKey, query);
-    const addresses = await listNotifiedAddresses(
+    const addresses = await getRecoveryStoreAddresses(
       this.boot.stores,
       hasRole(caller, 'operator') ? page.items : [],
     );

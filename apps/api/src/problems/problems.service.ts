@@ -17,9 +17,9 @@ import { repeatFailedBackup } from '../schedules/start-due-backups.ts';
 import { IndexRefreshService, waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { ClusterEvidenceService, STORE_TIMEOUT_MS } from './cluster-evidence.service.ts';
-import { recordFirstSightings } from './cluster-records.ts';
+import { recordClusterFirstSeenTimes } from './cluster-records.ts';
 import { InstallationEvidenceService } from './installation-evidence.service.ts';
-import { computeSettleMs, type RedisEvidence } from './notifier-election.ts';
+import { computeOutageGraceMs, type RedisEvidence } from './notifier-election.ts';
 import { emitProblemEvents } from './problem-events.ts';
 import { ProblemMonitor } from './problem-monitor.ts';
 
@@ -59,7 +59,12 @@ export class ProblemsService extends BackgroundService {
       .runIfAvailable(() => Promise.resolve(services?.redisError))
       .catch(toJobFailure);
     const installation = { stores, services: { ...services, redisError } };
-    return this.#derive(clusters, installation, ProblemMonitor.of(this.boot).state.current?.list, now);
+    return this.#assessClusters(
+      clusters,
+      installation,
+      ProblemMonitor.of(this.boot).state.current?.list,
+      now,
+    );
   }
 
   /** Starts the next round now, because a request has changed the evidence. */
@@ -68,18 +73,18 @@ export class ProblemsService extends BackgroundService {
   }
 
   protected start(): BackgroundTask[] {
-    const rounds = ProblemMonitor.of(this.boot).run({
-      derive: (redis, previous) => this.#deriveRound(redis, previous),
+    const monitorLoop = ProblemMonitor.of(this.boot).run({
+      derive: (redis, previous) => this.#probeAndAssessAllClusters(redis, previous),
       afterRound: async (list) => {
         await emitProblemEvents(this.redis, list, this.#lastClusters);
         await this.#repeatBackupsLostToOutage(list);
       },
     });
-    this.#wake = () => rounds.wake();
-    return [rounds];
+    this.#wake = () => monitorLoop.wake();
+    return [monitorLoop];
   }
 
-  async #deriveRound(redis: RedisEvidence, previous: ProblemList | undefined) {
+  async #probeAndAssessAllClusters(redisEvidence: RedisEvidence, previous: ProblemList | undefined) {
     const { config, stores } = this.boot;
     const unreadStores = this.installationEvidence.listUnreadStores();
     const clusters = await this.clusterAccess.listAll().catch(ignoreRedisError);
@@ -88,9 +93,9 @@ export class ProblemsService extends BackgroundService {
       unreadStores.includes(store)
         ? undefined
         : clusters && new Map(clusters.map((each) => [each.name, each.store]));
-    const maxWaitMs = Math.max(computeSettleMs(config), MIN_WORKER_WAIT_MS);
-    if (redis.redisError === undefined)
-      await recordFirstSightings(this.redis, registeredClusters, new Date()).catch(ignoreRedisError);
+    const maxWaitMs = Math.max(computeOutageGraceMs(config), MIN_WORKER_WAIT_MS);
+    if (redisEvidence.redisError === undefined)
+      await recordClusterFirstSeenTimes(this.redis, registeredClusters, new Date()).catch(ignoreRedisError);
     const [services, , ...probeResults] = await Promise.all([
       this.installationEvidence.readServices(maxWaitMs, new Date()),
       this.indexRefresh.indexReportedSnapshots({}),
@@ -102,11 +107,14 @@ export class ProblemsService extends BackgroundService {
       ...store,
       hasUnknownClusters: clusters === undefined || unreadStores.includes(store.name),
     }));
-    this.#installation = { stores: storeEvidence, services: { ...services, redisError: redis.redisError } };
-    const installation = { stores: storeEvidence, services: { ...services, ...redis } };
-    let assessment = await this.#derive(registeredClusters, installation, previous, new Date());
+    this.#installation = {
+      stores: storeEvidence,
+      services: { ...services, redisError: redisEvidence.redisError },
+    };
+    const installation = { stores: storeEvidence, services: { ...services, ...redisEvidence } };
+    let assessment = await this.#assessClusters(registeredClusters, installation, previous, new Date());
     if (await this.#rescanLateClusters(assessment.list, previous, installation))
-      assessment = await this.#derive(registeredClusters, installation, previous, new Date());
+      assessment = await this.#assessClusters(registeredClusters, installation, previous, new Date());
     this.#lastClusters = assessment.clusters;
     return {
       list: assessment.list,
@@ -114,7 +122,7 @@ export class ProblemsService extends BackgroundService {
     };
   }
 
-  async #derive(
+  async #assessClusters(
     registered: readonly RegisteredCluster[],
     installation: Omit<Evidence, 'clusters'>,
     previous: ProblemList | undefined,
@@ -123,7 +131,7 @@ export class ProblemsService extends BackgroundService {
     const clusters = await Promise.all(
       registered.map((cluster) => this.clusterEvidence.read(cluster, previous, now)),
     );
-    const settleMs = computeSettleMs(this.boot.config);
+    const settleMs = computeOutageGraceMs(this.boot.config);
     return { clusters, list: listProblems({ ...installation, clusters }, { now, previous, settleMs }) };
   }
 

@@ -15,7 +15,7 @@ const REPORT_MS = 7 * 24 * HOUR_MS;
  * nonexistent cluster.
  */
 const MAX_REPORTS = 1000;
-const FROM_EVENT = 'event ';
+const EVENT_SOURCE_PREFIX = 'event ';
 
 /** Replaces the problems that a component has reported. */
 export async function saveReport(
@@ -42,25 +42,25 @@ export async function readReports(
     await orRedisError(client.hdel(key, ...expiredReports.map(([source]) => source)));
   return {
     items: reports.flatMap(([, { expiresAt, items }]) => (expiresAt < +now ? [] : items)),
-    hasReporter: reports.some(([source]) => !source.startsWith(FROM_EVENT)),
+    hasReporter: reports.some(([source]) => !source.startsWith(EVENT_SOURCE_PREFIX)),
   };
 }
 
 /** If the event reports a failure that leaves no trace in the state, lists it as a problem for an hour. */
-export async function reportEvent(redis: RedisHandle, event: CloudEvent): Promise<void> {
-  const problem = describeFailure(event);
+export async function saveFailureEventAsProblem(redis: RedisHandle, event: CloudEvent): Promise<void> {
+  const problem = failureEventToProblem(event);
   if (problem === undefined) return;
   if ((await orRedisError(redis.client.hlen(keys.problemReports(redis.prefix)))) >= MAX_REPORTS) return;
   const item = { ...problem, subject: problem.cluster, since: event.time };
   await saveReport(
     redis,
-    `${FROM_EVENT}${item.code} ${item.cluster}`,
+    `${EVENT_SOURCE_PREFIX}${item.code} ${item.cluster}`,
     [item],
     Date.parse(event.time) + HOUR_MS,
   );
 }
 
-function describeFailure(event: CloudEvent) {
+function failureEventToProblem(event: CloudEvent) {
   if (event.type === 'cluster.gap') {
     const { cluster, after, reason } = (event as CloudEvent<'cluster.gap'>).data;
     const cause = `Some points in time after revision ${after} cannot be restored: ${reason}`;

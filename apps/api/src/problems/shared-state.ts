@@ -68,17 +68,17 @@ export class SharedState implements NotifierStateStore {
     const text = await orRedisError(client.get(keys.notifierState(prefix)));
     this.isInRedis = text !== null;
     if (text === null) return;
-    this.#adopt(JSON.parse(text));
+    this.#adoptIfNewer(JSON.parse(text));
     this.wasShared = true;
   }
 
   /** Does nothing if the store has no copy or does not answer. */
   async adoptFromStore(): Promise<void> {
-    const pendingRead = openSharedFolder(this.#boot)
+    const pendingRead = openNotifierStateFolder(this.#boot)
       .then((folder) => folder && readMonitoringRecord(folder, 'notified'))
       .catch(() => undefined);
     const storedState = await withTimeoutOr(pendingRead, STORE_TIMEOUT_MS, () => undefined);
-    if (!isState(storedState)) return;
+    if (!isNotifierState(storedState)) return;
     this.#storedRevision = storedState.revision;
     this.wasShared = true;
     // If the revisions are equal, keep the state from memory or Redis, whose problem list is newer than the store's.
@@ -90,8 +90,8 @@ export class SharedState implements NotifierStateStore {
     await withTimeoutOr(this.#pendingWrite ?? Promise.resolve(), STORE_TIMEOUT_MS, () => undefined);
   }
 
-  #adopt(copy: unknown): void {
-    if (!isState(copy)) return;
+  #adoptIfNewer(copy: unknown): void {
+    if (!isNotifierState(copy)) return;
     const ownState = this.#state;
     const isNewer =
       ownState === undefined ||
@@ -102,7 +102,7 @@ export class SharedState implements NotifierStateStore {
 
   async #writeToStore(): Promise<void> {
     try {
-      const folder = await openSharedFolder(this.#boot);
+      const folder = await openNotifierStateFolder(this.#boot);
       while (folder !== undefined && this.#state!.revision > this.#storedRevision) {
         const state = this.#state!;
         await writeMonitoringRecord(folder, 'notified', state);
@@ -119,7 +119,10 @@ export class SharedState implements NotifierStateStore {
  * The folder in the first store that the replicas share. Returns undefined if no notification channel is configured,
  * because no notification could then be repeated or lost.
  */
-export async function openSharedFolder({ config, stores }: NotifierBoot): Promise<Cluster | undefined> {
+export async function openNotifierStateFolder({
+  config,
+  stores,
+}: NotifierBoot): Promise<Cluster | undefined> {
   const [name] = stores.names;
   if (name === undefined || config.webhooks.length === 0) return undefined;
   const { store, ring } = await stores.open(name, 'read');
@@ -127,7 +130,7 @@ export async function openSharedFolder({ config, stores }: NotifierBoot): Promis
   return clusterById(store, ring, ring.clusterOnly?.id ?? ring.clusterIdOf(`\n${config.events.source}`));
 }
 
-function isState(value: unknown): value is NotifierState {
+function isNotifierState(value: unknown): value is NotifierState {
   const { revision, channels } = (value ?? {}) as Partial<NotifierState>;
   return typeof revision === 'number' && typeof channels === 'object';
 }

@@ -24,12 +24,12 @@ export class SnapshotSearches<Result extends { readonly latest: string }> {
    */
   async read(key: string, latest: string, openCluster: () => Promise<Cluster>): Promise<Result | undefined> {
     if (this.#results.get(key)?.latest !== latest && !this.#runningSearches.has(key))
-      await withTimeoutOr(this.#run(key, latest, openCluster), WAIT_MS, () => undefined);
+      await withTimeoutOr(this.#searchAndCache(key, latest, openCluster), WAIT_MS, () => undefined);
     const result = this.#results.get(key);
     return result?.latest === latest ? result : undefined;
   }
 
-  async #run(key: string, latest: string, openCluster: () => Promise<Cluster>): Promise<void> {
+  async #searchAndCache(key: string, latest: string, openCluster: () => Promise<Cluster>): Promise<void> {
     this.#runningSearches.add(key);
     try {
       this.#results.set(key, await this.#search(await openCluster(), latest, this.#results.get(key)));

@@ -22,7 +22,7 @@ import {
 } from '../contract/routes/recovery.ts';
 import { rejectRevisionWithTime, RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
-import { readSummaryWithKeyCheck } from '../store-index/read-snapshot-list-entry.ts';
+import { readSummaryFlaggingRotatedKey } from '../store-index/read-snapshot-list-entry.ts';
 
 type InspectionQuery = InputOf<typeof routes.readLookCommands>['query'];
 
@@ -42,7 +42,7 @@ export class RecoveryService {
     const { base, revision, newerWrite } = point;
     const { id, cluster } = base.summary;
     const openedStore = await this.boot.stores.open(point.store, 'read');
-    const summary = await readSummaryWithKeyCheck(base.cluster, id);
+    const summary = await readSummaryFlaggingRotatedKey(base.cluster, id);
     const { warnings, notes } = previewRestore(point);
     const { description, view } = await describeStoreForCaller(openedStore, caller);
     const detection = detectDistribution(summary);
@@ -97,7 +97,7 @@ export class RecoveryService {
   ): Promise<LookCommandsView> {
     rejectRevisionWithTime(request.revision, request.time);
     rejectRevisionWithTime(request.beforeRevision, request.beforeTime);
-    const query = await this.#endAtNewestWrite(caller, snapshot, request);
+    const query = await this.#extendDiffToNewestWrite(caller, snapshot, request);
     const base =
       query.revision === undefined
         ? snapshot
@@ -108,7 +108,8 @@ export class RecoveryService {
       caller,
     );
     const { base64, before, beforeRevision, beforeTime, namespace, revision, time } = query;
-    const isSame = before === undefined && beforeRevision === undefined && beforeTime === undefined;
+    const hasNoComparisonPoint =
+      before === undefined && beforeRevision === undefined && beforeTime === undefined;
     const reference = time === undefined ? foundSnapshot.id : snapshot;
     const commands = buildInspectCommands(foundSnapshot, description, {
       key: decodeQueryBytes(query.key, base64),
@@ -117,7 +118,7 @@ export class RecoveryService {
       reference,
       revision,
       time,
-      before: isSame
+      before: hasNoComparisonPoint
         ? undefined
         : {
             id: before ?? (beforeTime === undefined ? foundSnapshot.id : LATEST),
@@ -132,7 +133,7 @@ export class RecoveryService {
    * Makes a comparison from a time to `latest` end at the newest stored write, because the latest snapshot may be older
    * than that time. If the time precedes the current timeline, the comparison starts at its oldest snapshot.
    */
-  async #endAtNewestWrite(
+  async #extendDiffToNewestWrite(
     caller: Principal,
     snapshot: string,
     query: InspectionQuery,

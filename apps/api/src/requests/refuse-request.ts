@@ -25,16 +25,28 @@ export async function refuseRequest(
   error: JobFailure,
 ): Promise<void> {
   const jobData = Object(job.data) as { readonly request?: unknown; readonly cluster?: unknown };
-  const request = uuid.safeParse(jobData.request).data ?? uuid.safeParse(job.id).data ?? deriveUuid(job.id!);
+  const requestId =
+    uuid.safeParse(jobData.request).data ?? uuid.safeParse(job.id).data ?? deriveUuid(job.id!);
   const cluster = clusterName.safeParse(jobData.cluster).data ?? NO_CLUSTER;
   // A job can fail after its request became a backup. No refusal is emitted then, because the backup reports its own result.
-  if ((await readRequestState(redis, request))?.state === 'accepted') return;
-  await writeRequestState(redis, { state: 'refused', request, cluster, at: new Date().toISOString(), error });
-  await emitOnce(redis, 'request.refused', { request, cluster, error, job: job.id!.slice(0, 200) });
+  if ((await readRequestState(redis, requestId))?.state === 'accepted') return;
+  await writeRequestState(redis, {
+    state: 'refused',
+    request: requestId,
+    cluster,
+    at: new Date().toISOString(),
+    error,
+  });
+  await emitOnce(redis, 'request.refused', {
+    request: requestId,
+    cluster,
+    error,
+    job: job.id!.slice(0, 200),
+  });
 }
 
 /** Emits the refusal of every request whose job failed recently: it was invalid, or it used up its tries. */
-export async function refuseFailedRequests(
+export async function emitRefusalsForFailedJobs(
   redis: RedisHandle,
   queue: RequestsQueue,
   reportedIds: Set<string>,

@@ -3,7 +3,7 @@ import { unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
-import { refuseFailedRequests } from './refuse-request.ts';
+import { emitRefusalsForFailedJobs } from './refuse-request.ts';
 import { openRequestWorker } from './request-worker.ts';
 
 const FAILED_REQUESTS_MS = 10_000;
@@ -19,7 +19,7 @@ export class RequestTasks extends BackgroundService {
     return [
       this.drainOnStop(openRequestWorker(this.boot, redis, this.backgroundQueues)),
       startBackgroundLoop({ name: 'failed requests', log, everyMs: FAILED_REQUESTS_MS }, (signal) =>
-        unlessAborted(refuseFailedRequests(redis, this.backgroundQueues.requests, reportedIds), signal),
+        unlessAborted(emitRefusalsForFailedJobs(redis, this.backgroundQueues.requests, reportedIds), signal),
       ),
     ];
   }

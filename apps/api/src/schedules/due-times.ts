@@ -60,9 +60,9 @@ function* iterateDueTimes(
       upcomingTimes = [...new Set([...upcomingTimes, ...instants])].sort((a, b) => step * (a - b));
     }
     // Yield only the times that no later day can precede.
-    const isNext = (time: number): boolean =>
+    const isSafeToYield = (time: number): boolean =>
       step === 1 ? time < day + DAY_MS - Math.max(...offsets) : time >= day - Math.min(...offsets);
-    const firstLaterIndex = upcomingTimes.findIndex((time) => !isNext(time));
+    const firstLaterIndex = upcomingTimes.findIndex((time) => !isSafeToYield(time));
     const nextTimes = upcomingTimes.splice(
       0,
       firstLaterIndex === -1 ? upcomingTimes.length : firstLaterIndex,
@@ -76,17 +76,17 @@ function* iterateDueTimes(
  * before and after the day
  */
 function localTimeToInstants(
-  clock: number,
+  localTimeMs: number,
   [before, after]: readonly [number, number],
   timeZone: string,
-  goesOn: boolean,
+  runsTwiceInRepeatedHour: boolean,
 ): number[] {
-  if (before === after) return [clock - before];
-  const instants = [clock - before, clock - after].filter(
-    (time) => time + getUtcOffset(time, timeZone) === clock,
+  if (before === after) return [localTimeMs - before];
+  const instants = [localTimeMs - before, localTimeMs - after].filter(
+    (time) => time + getUtcOffset(time, timeZone) === localTimeMs,
   );
-  if (instants.length === 0) return [clock - before];
-  return goesOn ? instants : instants.slice(0, 1);
+  if (instants.length === 0) return [localTimeMs - before];
+  return runsTwiceInRepeatedHour ? instants : instants.slice(0, 1);
 }
 
 interface Rule {
@@ -120,11 +120,11 @@ function parseCronRule(cron: string): Rule {
  * Builds the test for matching days. As in crontab(5), if both the day of the month and the weekday are
  * restricted, either one matches.
  *
- * @param isOpen whether one of the two fields starts with an asterisk, in which case both must match
+ * @param hasWildcardDayField whether one of the two fields starts with an asterisk, in which case both must match
  */
 function createDayMatcher(
   { month, dayOfMonth, dayOfWeek }: CronExpression['fields'],
-  isOpen: boolean,
+  hasWildcardDayField: boolean,
 ): Rule['isOn'] {
   const months: readonly number[] = month.values;
   const dates: readonly unknown[] = dayOfMonth.values;
@@ -133,8 +133,8 @@ function createDayMatcher(
   const isLastDate = dayOfMonth.hasLastChar;
   // If the date never exists, such as 30 February, requiring both would never match. The weekday alone
   // applies then.
-  const mustBeBoth =
-    isOpen &&
+  const mustMatchDateAndWeekday =
+    hasWildcardDayField &&
     (isLastDate ||
       months.some((each) =>
         dates.some((date) => Number(date) <= new Date(Date.UTC(2028, each, 0)).getUTCDate()),
@@ -144,25 +144,27 @@ function createDayMatcher(
     const date = day.getUTCDate();
     const isInLastDaysOfMonth = (days: number): boolean =>
       new Date(day.getTime() + days * DAY_MS).getUTCDate() <= days;
-    const isDate = dates.includes(date) || (isLastDate && isInLastDaysOfMonth(1));
-    const isWeekday = weekdays.some((each) => {
+    const matchesDayOfMonth = dates.includes(date) || (isLastDate && isInLastDaysOfMonth(1));
+    const matchesWeekday = weekdays.some((each) => {
       if (Number.parseInt(String(each), 10) % 7 !== day.getUTCDay()) return false;
       return typeof each === 'number'
         ? nthDay <= 0 || Math.ceil(date / 7) === nthDay
         : isInLastDaysOfMonth(7);
     });
-    return mustBeBoth ? isDate && isWeekday : isDate || isWeekday;
+    return mustMatchDateAndWeekday
+      ? matchesDayOfMonth && matchesWeekday
+      : matchesDayOfMonth || matchesWeekday;
   };
 }
 
-const clocks = new LRUCache<string, Intl.DateTimeFormat>({ max: 500 });
+const offsetFormatters = new LRUCache<string, Intl.DateTimeFormat>({ max: 500 });
 
 /** The UTC offset of a time zone at an instant, in milliseconds. */
 function getUtcOffset(time: number, timeZone: string): number {
-  const clock =
-    clocks.get(timeZone) ?? new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
-  clocks.set(timeZone, clock);
-  const [, sign, hours, minutes] = /GMT([+-])(\d\d):(\d\d)/.exec(clock.format(time)) ?? [];
+  const offsetFormatter =
+    offsetFormatters.get(timeZone) ?? new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
+  offsetFormatters.set(timeZone, offsetFormatter);
+  const [, sign, hours, minutes] = /GMT([+-])(\d\d):(\d\d)/.exec(offsetFormatter.format(time)) ?? [];
   if (sign === undefined) return 0;
   const offset = Number(hours) * HOUR_MS + Number(minutes) * MINUTE_MS;
   return sign === '+' ? offset : -offset;

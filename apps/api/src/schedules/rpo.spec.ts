@@ -1,6 +1,6 @@
 import { type RegisteredCluster } from '@etcd-kloset/platform';
 import { type ClusterSnapshots } from '../store-index/store-state.ts';
-import { computeRpoTimes } from './rpo.ts';
+import { computeRpoDeadlines } from './rpo.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -15,7 +15,7 @@ describe('the time at which an RPO is at risk', () => {
     }));
     const held = { newest: new Map(views.entries()) } as unknown as ClusterSnapshots;
     const cluster = { name: 'a', store: 'main', schedule } as RegisteredCluster;
-    return (computeRpoTimes(cluster, hours * 3600, since, held).atRiskFrom - since) / HOUR_MS;
+    return (computeRpoDeadlines(cluster, hours * 3600, since, held).atRiskFrom - since) / HOUR_MS;
   };
 
   it('follows from its schedule, and else from its last backups', () => {

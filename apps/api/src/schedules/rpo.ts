@@ -19,7 +19,7 @@ interface RpoTimes {
 }
 
 /** The RPO is never at risk during the first three quarters of its period. */
-const LEAST_SHARE = 0.75;
+const MIN_AT_RISK_FRACTION = 0.75;
 
 /**
  * The RPO is at risk halfway between the next expected snapshot and the deadline. For example, a nightly
@@ -27,7 +27,7 @@ const LEAST_SHARE = 0.75;
  *
  * @param since the time of the newest verified snapshot
  */
-export function computeRpoTimes(
+export function computeRpoDeadlines(
   cluster: RegisteredCluster,
   rpoSeconds: number,
   since: number,
@@ -35,7 +35,7 @@ export function computeRpoTimes(
 ): RpoTimes {
   const rpoMs = rpoSeconds * 1000;
   const missedAt = since + rpoMs;
-  const earliestMs = since + rpoMs * LEAST_SHARE;
+  const earliestMs = since + rpoMs * MIN_AT_RISK_FRACTION;
   const [run] = listNextRuns(cluster, new Date(since), 1);
   const expectedAt = run?.getTime() ?? since + computeLastBackupInterval(indexed);
   // If the RPO is shorter than the backup interval, it is missed every time.

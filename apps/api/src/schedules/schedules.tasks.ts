@@ -37,39 +37,42 @@ function runScheduler(
   hub: EventHubService,
   context: SchedulerContext & { readonly queues: Pick<Queues, 'requests'> },
 ): Background {
-  let alarm: NodeJS.Timeout | undefined;
-  const rounds = startBackgroundLoop({ name: 'schedules', log, everyMs: MINUTE_MS }, async (signal) => {
-    clearTimeout(alarm);
-    const startedAt = new Date();
-    await removeLegacySchedulers(context.queues.requests);
-    const clusters = await clusterAccess.listAll();
-    const failures = await mapConcurrently(clusters, CLUSTERS_AT_ONCE, async (cluster) => {
-      signal.throwIfAborted();
-      // A failure for one cluster must not delay the others.
-      return startDueBackups(context, cluster).catch((error: unknown) => ({ error }));
-    });
-    const upcomingTimes = clusters.flatMap(({ schedule }) =>
-      schedule === undefined || schedule.paused ? [] : listNextDueTimes(schedule, startedAt, 1).map(Number),
-    );
-    const waitMs = Math.min(...upcomingTimes) - Date.now();
-    if (waitMs < MINUTE_MS && !signal.aborted) alarm = setTimeout(() => rounds.wake(), waitMs);
-    const failure = failures.find((each) => each !== undefined);
-    if (failure !== undefined) throw failure.error;
-  });
+  let wakeTimer: NodeJS.Timeout | undefined;
+  const schedulerLoop = startBackgroundLoop(
+    { name: 'schedules', log, everyMs: MINUTE_MS },
+    async (signal) => {
+      clearTimeout(wakeTimer);
+      const startedAt = new Date();
+      await removeLegacySchedulers(context.queues.requests);
+      const clusters = await clusterAccess.listAll();
+      const failures = await mapConcurrently(clusters, CLUSTERS_AT_ONCE, async (cluster) => {
+        signal.throwIfAborted();
+        // A failure for one cluster must not delay the others.
+        return startDueBackups(context, cluster).catch((error: unknown) => ({ error }));
+      });
+      const upcomingTimes = clusters.flatMap(({ schedule }) =>
+        schedule === undefined || schedule.paused ? [] : listNextDueTimes(schedule, startedAt, 1).map(Number),
+      );
+      const waitMs = Math.min(...upcomingTimes) - Date.now();
+      if (waitMs < MINUTE_MS && !signal.aborted) wakeTimer = setTimeout(() => schedulerLoop.wake(), waitMs);
+      const failure = failures.find((each) => each !== undefined);
+      if (failure !== undefined) throw failure.error;
+    },
+  );
   const stopListening = hub.listen(({ event }) => {
     if (
       event.type === 'cluster.registered' ||
       event.type === 'cluster.changed' ||
       event.type === 'cluster.removed'
     ) {
-      rounds.wake();
+      schedulerLoop.wake();
     }
   });
   return {
     async stop() {
       stopListening();
-      await rounds.stop();
-      clearTimeout(alarm);
+      await schedulerLoop.stop();
+      clearTimeout(wakeTimer);
     },
   };
 }

@@ -36,7 +36,7 @@ export interface SchedulerContext {
  * The due times since `since` that need a backup now: the last missed time, which stands for all missed ones,
  * and a time that has just become due.
  */
-export function findDueTimes(schedule: ClusterSchedule, since: Date, now: Date): Date[] {
+export function findDueTimesNeedingBackup(schedule: ClusterSchedule, since: Date, now: Date): Date[] {
   const dueTime = findLastDueTime(schedule, now);
   const missedTime = isLate(dueTime, now)
     ? dueTime
@@ -66,33 +66,33 @@ export async function startDueBackups(
   // Read the clock only now, because the Redis command may have waited through an outage.
   const now = clock();
   const state = storeIndex.get(store);
-  const isSeen = state?.scannedAt !== undefined;
+  const isStoreScanned = state?.scannedAt !== undefined;
   const { newest: newestSnapshot } = findNewestClusterSnapshots(state, name);
   const newestAt = newestSnapshot === undefined ? undefined : new Date(newestSnapshot.time);
-  const times = scheduleFingerprint(schedule);
-  let sinceMs = now;
-  if (scheduleState.times === times && scheduleState.since !== undefined)
-    sinceMs = new Date(scheduleState.since);
+  const fingerprint = scheduleFingerprint(schedule);
+  let unhandledSince = now;
+  if (scheduleState.times === fingerprint && scheduleState.since !== undefined)
+    unhandledSince = new Date(scheduleState.since);
   else {
     // Without state in Redis, the cluster is new or Redis lost its data. The store's newest snapshot then
     // shows what was missed.
-    if (scheduleState.times === undefined && !isSeen) return;
-    if (scheduleState.times === undefined) sinceMs = newestAt ?? now;
-    await saveScheduleState(redis, name, { times, since: sinceMs.toISOString() });
+    if (scheduleState.times === undefined && !isStoreScanned) return;
+    if (scheduleState.times === undefined) unhandledSince = newestAt ?? now;
+    await saveScheduleState(redis, name, { times: fingerprint, since: unhandledSince.toISOString() });
   }
 
-  const dueTimes = findDueTimes(schedule, sinceMs, now);
+  const dueTimes = findDueTimesNeedingBackup(schedule, unhandledSince, now);
   // A missed time stays undecided until the store is scanned, because another program may have made the
   // backup.
-  const missedTimes = dueTimes.filter((time) => isLate(time, now) && !isSeen);
+  const timesAwaitingScan = dueTimes.filter((time) => isLate(time, now) && !isStoreScanned);
   for (const time of dueTimes) {
-    const isMade = isLate(time, now) && newestAt !== undefined && newestAt >= time;
-    if (!missedTimes.includes(time) && !isMade)
+    const isCoveredBySnapshot = isLate(time, now) && newestAt !== undefined && newestAt >= time;
+    if (!timesAwaitingScan.includes(time) && !isCoveredBySnapshot)
       await startScheduledBackup(context, queue, { ...cluster, schedule }, time, now);
   }
-  if (dueTimes.length === 0 || missedTimes.length > 0) return;
+  if (dueTimes.length === 0 || timesAwaitingScan.length > 0) return;
   await saveScheduleState(redis, name, {
-    times,
+    times: fingerprint,
     since: new Date(dueTimes.at(-1)!.getTime() + 1).toISOString(),
   });
 }
@@ -188,8 +188,8 @@ const TICK_REQUEST = '00000000-0000-4000-8000-000000000000';
 /** The due time of a job that an earlier API version scheduled, or undefined for any other job. */
 export function getLegacyDueTime({ data, opts }: Pick<Job<RequestJob>, 'data' | 'opts'>): Date | undefined {
   const { prevMillis } = opts as { readonly prevMillis?: number };
-  const isTick = data.trigger === 'schedule' && data.request === TICK_REQUEST;
-  return isTick && prevMillis !== undefined ? new Date(prevMillis) : undefined;
+  const isLegacyScheduledJob = data.trigger === 'schedule' && data.request === TICK_REQUEST;
+  return isLegacyScheduledJob && prevMillis !== undefined ? new Date(prevMillis) : undefined;
 }
 
 /** Removes the job schedulers of earlier API versions, which would keep firing for outdated schedules. */

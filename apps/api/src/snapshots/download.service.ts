@@ -7,7 +7,7 @@ import {
   buildGenericEtcdutlCommand,
   newClusterToken,
   openSnapshot,
-  requireUnambiguousName,
+  requireUnambiguousLatest,
   streamThroughSpool,
   streamSnapshot,
 } from '@etcd-kloset/restore';
@@ -49,7 +49,9 @@ export class DownloadService {
     const foundSnapshot = await this.finder.find(caller, resolvedQuery.snapshot, resolvedQuery);
     if (resolvedQuery.snapshot === LATEST) {
       const { store, ring } = await this.boot.stores.open(foundSnapshot.store, 'read');
-      await requireUnambiguousName(await openSnapshot(store, ring, foundSnapshot.id, foundSnapshot.cluster));
+      await requireUnambiguousLatest(
+        await openSnapshot(store, ring, foundSnapshot.id, foundSnapshot.cluster),
+      );
     }
     const disconnection = abortOnClose(response);
     const downloadSlot = await this.readLimits.downloads
@@ -102,7 +104,7 @@ export class DownloadService {
    */
   async #sendFile(
     view: FoundSnapshot,
-    { place, gone: signal, prefix, revision, bumpRevision, transform }: SendSnapshotOptions,
+    { place: downloadSlot, gone: signal, prefix, revision, bumpRevision, transform }: SendSnapshotOptions,
     request: Request,
     response: Response,
   ): Promise<void> {
@@ -128,16 +130,16 @@ export class DownloadService {
         'Content-Disposition': `attachment; filename="${file}"`,
         'X-Kloset-Status-Hash': snapshotStream.statusHash.toString(16),
         'X-Kloset-Restore-Command': encodeHeaderValue(
-          await restoreCommand(snapshotStream, file, bumpRevision, signal),
+          await buildRestoreCommand(snapshotStream, file, bumpRevision, signal),
         ),
       });
       if (request.method === 'HEAD') response.end();
       else {
         const parts = streamThroughSpool(snapshotStream, {
           folder: config.limits.spoolFolder,
-          releaseRequest: place.releaseRequest,
+          releaseRequest: downloadSlot.releaseRequest,
           reserve: (bytes) => this.readLimits.spool.reserve(bytes),
-          onSpooled: () => void snapshotStream.close().then(place.free, place.free),
+          onSpooled: () => void snapshotStream.close().then(downloadSlot.free, downloadSlot.free),
         });
         await sendParts(response, parts);
       }
@@ -170,14 +172,15 @@ interface SendSnapshotOptions extends Omit<StreamOptions, 'partOf'> {
 }
 
 /** The `etcdutl` command for the file. If the caller chose a revision bump, even 0, the command adds none. */
-async function restoreCommand(
+async function buildRestoreCommand(
   snapshot: SnapshotStream,
   file: string,
-  inFile: number | undefined,
+  bumpAppliedToFile: number | undefined,
   signal: AbortSignal,
 ): Promise<string> {
   const token = newClusterToken(snapshot.summary.id);
-  const bumpRevision = inFile === undefined ? (await planRevisionBump(snapshot, {}, signal)).bumpRevision : 0;
+  const bumpRevision =
+    bumpAppliedToFile === undefined ? (await planRevisionBump(snapshot, {}, signal)).bumpRevision : 0;
   return buildGenericEtcdutlCommand(snapshot, { file, token, bumpRevision }).command;
 }
 

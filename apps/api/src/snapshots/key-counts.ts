@@ -14,10 +14,10 @@ export interface KeyCountCache {
 }
 
 /** Each entry has at most about 4,000 prefixes. */
-const MOST_HELD = 20;
+const MAX_CACHED_SNAPSHOTS = 20;
 
 export function createKeyCountCache(): KeyCountCache {
-  const countsCache = new LRUCache<string, Promise<KeyCounts>>({ max: MOST_HELD });
+  const countsCache = new LRUCache<string, Promise<KeyCounts>>({ max: MAX_CACHED_SNAPSHOTS });
   return {
     of(snapshot, work) {
       const cachedCounts = countsCache.get(snapshot);

@@ -20,11 +20,11 @@ export class RestoreAccessService {
    * labels of the snapshot.
    */
   async find(caller: Principal, snapshot: string, scope: SnapshotScope): Promise<FoundSnapshot> {
-    const foundSnapshot = await this.#findUnregistered(caller, snapshot, scope);
+    const foundSnapshot = await this.#findInUnregisteredCluster(caller, snapshot, scope);
     return foundSnapshot ?? this.finder.find(caller, snapshot, scope);
   }
 
-  async #findUnregistered(
+  async #findInUnregisteredCluster(
     caller: Principal,
     snapshot: string,
     scope: SnapshotScope,

@@ -1,5 +1,5 @@
 import {
-  locateRevision,
+  findRevisionInTimelines,
   getRangeEndTime,
   readRestorePoints,
   resolveRestorePoint,
@@ -146,7 +146,9 @@ export class RestorePointsService {
     const revision = point.revision ?? at?.revision ?? 0;
     const { ranges } = await this.readCatalog(query);
     if (
-      locateRevision(ranges, revision).some(({ range }) => range.snapshots.some(({ id }) => id === snapshot))
+      findRevisionInTimelines(ranges, revision).some(({ range }) =>
+        range.snapshots.some(({ id }) => id === snapshot),
+      )
     )
       return { snapshot, revision };
     throw new SnapshotOperationError(
@@ -176,13 +178,13 @@ export class RestorePointsService {
       ends: getRangeEndTime(range),
       snapshots: range.snapshots.map(({ id }) => id),
     }));
-    const getFirstRevision = ({ snapshots: [first] }: (typeof items)[number]): string => first!;
-    const newestFirst = items.sort(compareByKey(getFirstRevision)).reverse();
+    const getFirstSnapshotId = ({ snapshots: [first] }: (typeof items)[number]): string => first!;
+    const newestFirst = items.sort(compareByKey(getFirstSnapshotId)).reverse();
     return {
       cluster,
       store,
       warnings: [...warnings],
-      ...paginate(newestFirst, getFirstRevision, query, { descending: true }),
+      ...paginate(newestFirst, getFirstSnapshotId, query, { descending: true }),
     };
   }
 }

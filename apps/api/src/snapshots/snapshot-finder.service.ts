@@ -2,12 +2,12 @@ import {
   type Cluster,
   clusterByName,
   KlosetStoreError,
-  findLatestIntact,
+  findLatestEligibleSnapshot,
   listClusterObjects,
 } from '@etcd-kloset/kloset';
 import { type Boot, type Principal, BOOT } from '@etcd-kloset/platform';
 import { listChunksToRead, openSnapshot, planThaw, type ThawPlan } from '@etcd-kloset/restore';
-import { requireRetrieved } from '@etcd-kloset/restore-plan';
+import { requireRetrievedFromColdStorage } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
@@ -87,7 +87,7 @@ export class SnapshotFinderService {
     if (this.storeIndex.get(indexed.store)?.error !== undefined) return indexed;
     const { store, ring } = await this.boot.stores.open(indexed.store, 'read');
     const cluster = clusterByName(store, ring, indexed.cluster);
-    const latestSnapshot = await findLatestIntact(cluster, await listClusterObjects(cluster));
+    const latestSnapshot = await findLatestEligibleSnapshot(cluster, await listClusterObjects(cluster));
     return latestSnapshot && { id: latestSnapshot.id, cluster: indexed.cluster, store: indexed.store };
   }
 }
@@ -99,7 +99,7 @@ function findInIndex(
   { cluster, store }: SnapshotScope,
 ): FoundSnapshot | undefined {
   let foundSnapshot: FoundSnapshot | undefined;
-  let holder: ClusterSnapshots | undefined;
+  let foundSnapshotCluster: ClusterSnapshots | undefined;
   const states = storeIndex.all().filter(({ name }) => store === undefined || name === store);
   for (const state of [
     ...states.filter(({ error }) => error === undefined),
@@ -110,10 +110,13 @@ function findInIndex(
       if (hasSnapshot(indexedCluster, id)) return { id, cluster: indexedCluster.cluster, store: state.name };
       if (id !== LATEST) continue;
       const { latest: latestSnapshot } = indexedCluster;
-      if (latestSnapshot === undefined || !isNewer(latestSnapshot, indexedCluster, foundSnapshot, holder))
+      if (
+        latestSnapshot === undefined ||
+        !isNewerThanFoundSnapshot(latestSnapshot, indexedCluster, foundSnapshot, foundSnapshotCluster)
+      )
         continue;
       foundSnapshot = latestSnapshot;
-      holder = indexedCluster;
+      foundSnapshotCluster = indexedCluster;
     }
   }
   return foundSnapshot;
@@ -123,14 +126,14 @@ function findInIndex(
  * Compares the latest snapshots of two stores. If one store has both, its choice of the latest wins, because that
  * accounts for clock errors. Otherwise the higher id wins, because ids sort by time.
  */
-function isNewer(
+function isNewerThanFoundSnapshot(
   { id }: FoundSnapshot,
   indexedCluster: ClusterSnapshots,
   foundSnapshot: FoundSnapshot | undefined,
-  holder: ClusterSnapshots | undefined,
+  foundSnapshotCluster: ClusterSnapshots | undefined,
 ): boolean {
-  if (foundSnapshot === undefined || holder === undefined) return true;
-  if (id === foundSnapshot.id || includesSorted(holder.ids, id)) return false;
+  if (foundSnapshot === undefined || foundSnapshotCluster === undefined) return true;
+  if (id === foundSnapshot.id || includesSorted(foundSnapshotCluster.ids, id)) return false;
   return includesSorted(indexedCluster.ids, foundSnapshot.id) || id > foundSnapshot.id;
 }
 
@@ -180,7 +183,7 @@ export async function requireThawed(
   const { store, ring, storage } = await boot.stores.open(view.store, 'read');
   if (storage.cold === undefined) return [];
   const snapshot = await openSnapshot(store, ring, view.id, view.cluster);
-  return requireRetrieved(snapshot, { attachments: false }, (plan) => frozenError(view, plan));
+  return requireRetrievedFromColdStorage(snapshot, { attachments: false }, (plan) => frozenError(view, plan));
 }
 
 function frozenError(view: FoundSnapshot, { frozen, thawing }: ThawPlan): ApiError {

@@ -1,7 +1,7 @@
 import { newTimestampedId, parseIdTime } from '@etcd-kloset/kloset';
 import fc from 'fast-check';
 import {
-  listSortKey,
+  getSnapshotSortKey,
   mergeNewestFirst,
   type IndexedCluster,
   type ListedSnapshot,
@@ -38,11 +38,11 @@ describe('mergeNewestFirst', () => {
           .flatMap((each) => each.snapshots.ids.map((id): ListedSnapshot => ({ id, part: each })))
           .filter(({ id }) => since === undefined || parseIdTime(id) >= since)
           .filter(({ id }) => until === undefined || parseIdTime(id) < until)
-          .map(listSortKey)
+          .map(getSnapshotSortKey)
           .sort()
           .reverse();
         const keys = (after?: string): string[] =>
-          [...mergeNewestFirst(all, { since, until, after })].map(listSortKey);
+          [...mergeNewestFirst(all, { since, until, after })].map(getSnapshotSortKey);
         expect(keys()).toEqual(sorted);
         expect(keys(sorted[skipped])).toEqual(
           sorted[skipped] === undefined ? sorted : sorted.slice(skipped + 1),

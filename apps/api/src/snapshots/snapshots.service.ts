@@ -15,7 +15,7 @@ import {
   snapshotDetailSchema,
 } from '../contract/routes/snapshots.ts';
 import { CopiesService } from '../copies/copies.service.ts';
-import { holdsOriginal } from '../copies/replication-targets.ts';
+import { isListedAsOriginalStore } from '../copies/replication-targets.ts';
 import { decodeCursor, encodeCursor, type Page } from '../http/pagination.ts';
 import {
   describeStoreError,
@@ -24,7 +24,7 @@ import {
   unscannedStoreError,
   IndexRefreshService,
 } from '../store-index/index-refresh.service.ts';
-import { readSnapshotView, readSummaryWithKeyCheck } from '../store-index/read-snapshot-list-entry.ts';
+import { readSnapshotView, readSummaryFlaggingRotatedKey } from '../store-index/read-snapshot-list-entry.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type ClusterSnapshots, countBefore, hasSnapshot } from '../store-index/store-state.ts';
 
@@ -59,8 +59,8 @@ export class SnapshotsService {
       after: decodeCursor(cursor, z.string().max(600)),
     });
     const page = await readPage(this.boot, snapshots, createRecordFilter(query), limit);
-    const isNothing = page.items.length === 0 && page.next === undefined && cursor === undefined;
-    const blockingStore = isNothing
+    const isResultEmpty = page.items.length === 0 && page.next === undefined && cursor === undefined;
+    const blockingStore = isResultEmpty
       ? unscannedStores[0]
       : await findUnscannedHomeStore(this.clusterAccess, cluster, unscannedStores);
     if (blockingStore !== undefined) throw unscannedStoreError(blockingStore);
@@ -76,7 +76,7 @@ export class SnapshotsService {
   /** The details of a snapshot, read from its record in the store. */
   async read(view: FoundSnapshot): Promise<SnapshotDetail> {
     const { store, ring } = await this.boot.stores.open(view.store, 'read');
-    const summary = await readSummaryWithKeyCheck(clusterByName(store, ring, view.cluster), view.id);
+    const summary = await readSummaryFlaggingRotatedKey(clusterByName(store, ring, view.cluster), view.id);
     // Parsing removes internal fields, and fields that newer versions have added.
     return snapshotDetailSchema.parse(await this.copies.addCopyStates({ ...summary, store: view.store }));
   }
@@ -87,14 +87,14 @@ export class SnapshotsService {
     const homeStoreByCluster = new Map(
       this.clusterAccess.listLastKnown().map((each) => [each.name, each.store]),
     );
-    const listOriginalCopies = (
+    const listEntriesInOriginalStores = (
       name: string,
       folder: string,
       indexedCluster: ClusterSnapshots,
     ): ClusterSnapshots[] =>
       states
         .filter((state) =>
-          holdsOriginal(this.boot.config, {
+          isListedAsOriginalStore(this.boot.config, {
             store: state.name,
             other: name,
             home: homeStoreByCluster.get(indexedCluster.cluster),
@@ -114,7 +114,10 @@ export class SnapshotsService {
           (cluster === undefined || snapshots.cluster === cluster) &&
           this.clusterAccess.maySee(principal, snapshots.cluster),
       )
-      .map((part) => ({ ...part, originals: listOriginalCopies(part.store, part.folder, part.snapshots) }));
+      .map((part) => ({
+        ...part,
+        originals: listEntriesInOriginalStores(part.store, part.folder, part.snapshots),
+      }));
   }
 }
 
@@ -132,7 +135,7 @@ function createRecordFilter({ proof, label }: Query): (view: SnapshotView) => bo
  * The maximum number of records to read for one page. If a filter rejects most of them, the page is short and
  * has a cursor.
  */
-const MOST_READ = 500;
+const MAX_RECORD_READS_PER_PAGE = 500;
 const READ_AT_ONCE = 50;
 /**
  * Shorter than the store's retry timeout, because a client would rather get an error and repeat the request.
@@ -152,23 +155,23 @@ async function readPage(
   limit: number,
 ): Promise<Page<SnapshotView>> {
   const items: SnapshotView[] = [];
-  const atOnce = Math.max(READ_AT_ONCE, limit + 1);
+  const batchSize = Math.max(READ_AT_ONCE, limit + 1);
   let lastSnapshot: ListedSnapshot | undefined;
   let recordsRead = 0;
-  while (recordsRead < MOST_READ) {
-    const batch = takeUpTo(snapshots, atOnce);
+  while (recordsRead < MAX_RECORD_READS_PER_PAGE) {
+    const batch = takeUpTo(snapshots, batchSize);
     const views = await Promise.all(batch.map((each) => loadSnapshotView(boot, each)));
     for (const [index, view] of views.entries()) {
       if (view !== undefined && isWanted(view)) {
-        if (items.length === limit) return { items, next: encodeCursor(listSortKey(lastSnapshot!)) };
+        if (items.length === limit) return { items, next: encodeCursor(getSnapshotSortKey(lastSnapshot!)) };
         items.push(view);
       }
       lastSnapshot = batch[index];
     }
-    if (batch.length < atOnce) return { items };
+    if (batch.length < batchSize) return { items };
     recordsRead += batch.filter(({ id, part }) => !part.snapshots.newest.has(id)).length;
   }
-  return { items, next: encodeCursor(listSortKey(lastSnapshot!)) };
+  return { items, next: encodeCursor(getSnapshotSortKey(lastSnapshot!)) };
 }
 
 function takeUpTo<Item>(items: Iterator<Item>, maxItems: number): Item[] {
@@ -215,7 +218,7 @@ interface Between {
 }
 
 /** The sort key of a list. Ids begin with the time, and the store separates copies of one snapshot. */
-export function listSortKey({ id, part: { store, snapshots } }: ListedSnapshot): string {
+export function getSnapshotSortKey({ id, part: { store, snapshots } }: ListedSnapshot): string {
   return `${id} ${store} ${snapshots.cluster}`;
 }
 
@@ -227,9 +230,12 @@ export function* mergeNewestFirst(
   between: Between,
 ): Generator<ListedSnapshot> {
   const cursors = parts.map((part) => ({ part, ...findIdRange(part, between), key: '' }));
-  const advanceCursor = (front: (typeof cursors)[number]): void => {
-    const id = front.to > front.from ? front.part.snapshots.ids[--front.to]! : undefined;
-    front.key = id === undefined ? '' : listSortKey({ id, part: front.part });
+  const advanceCursor = (clusterCursor: (typeof cursors)[number]): void => {
+    const id =
+      clusterCursor.to > clusterCursor.from
+        ? clusterCursor.part.snapshots.ids[--clusterCursor.to]!
+        : undefined;
+    clusterCursor.key = id === undefined ? '' : getSnapshotSortKey({ id, part: clusterCursor.part });
   };
   cursors.forEach(advanceCursor);
   while (cursors.length > 0) {
@@ -248,6 +254,6 @@ function findIdRange(part: IndexedCluster, { since, until, after }: Between): { 
   const isBeforeSince = (id: string): boolean => since !== undefined && parseIdTime(id) < since;
   const isBeforeUpperBound = (id: string): boolean =>
     (until === undefined || parseIdTime(id) < until) &&
-    (after === undefined || listSortKey({ id, part }) < after);
+    (after === undefined || getSnapshotSortKey({ id, part }) < after);
   return { from: countBefore(ids, isBeforeSince), to: countBefore(ids, isBeforeUpperBound) };
 }

@@ -1,6 +1,6 @@
 import { copiesQueue, type CopyResult, drainWorker, openWorker } from '@etcd-kloset/jobs/internal';
 import { copySnapshot } from '@etcd-kloset/replication';
-import { type Boot, outageError } from '@etcd-kloset/platform';
+import { type Boot, makeOutageRetryableUntil } from '@etcd-kloset/platform';
 
 /** Starts a fake storage writer that processes the copy jobs for a store. */
 export function startFakeCopyWorker(
@@ -16,7 +16,7 @@ export function startFakeCopyWorker(
       const which = { cluster: data.folder, snapshot: data.snapshot };
       return { outcome: 'copied', ...(await copySnapshot(from, to, which, { signal })) };
     } catch (error) {
-      throw outageError(error, Infinity);
+      throw makeOutageRetryableUntil(error, Infinity);
     }
   });
   return { stop: () => drainWorker(worker, 0) };

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { newDefinitionKeys } from '@etcd-kloset/platform';
+import { generateDefinitionKeyPair } from '@etcd-kloset/platform';
 
 export interface DefinitionFiles {
   /** The `definitions` section of the configuration. */
@@ -14,7 +14,7 @@ export interface DefinitionFiles {
 export function makeDefinitionFiles(): DefinitionFiles {
   const folder = mkdtempSync(path.join(tmpdir(), 'kloset-api-keys-'));
   const definitions = { signingKeyFile: path.join(folder, 'key'), publicKeyFile: path.join(folder, 'pub') };
-  const { signingKey, publicKey } = newDefinitionKeys();
+  const { signingKey, publicKey } = generateDefinitionKeyPair();
   writeFileSync(definitions.signingKeyFile, signingKey, { mode: 0o600 });
   writeFileSync(definitions.publicKeyFile, publicKey);
   return { definitions, publicKey, remove: () => rmSync(folder, { recursive: true, force: true }) };

@@ -6,7 +6,7 @@ import {
   readCredentialFile,
   encryptRecord,
   type SnapshotSummary,
-  snapshotName,
+  snapshotRecordName,
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import { type TestStore } from './test-store.ts';
@@ -52,7 +52,10 @@ export async function putRecords(
         ...overrides,
       };
       const map = { rowChunks: [], tables: [], bucketChunks: [] };
-      await storage.put(snapshotName(folder, summary.id), encryptRecord(ring, folder, summary, map, []));
+      await storage.put(
+        snapshotRecordName(folder, summary.id),
+        encryptRecord(ring, folder, summary, map, []),
+      );
       return summary.id;
     }),
   );

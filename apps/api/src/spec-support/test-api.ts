@@ -1,6 +1,6 @@
 import {
   type ConfigurationInput,
-  configurationFrom,
+  buildConfigurationFromObject,
   createServiceInfrastructure,
   createLogger,
   hashApiKey,
@@ -55,7 +55,7 @@ export async function startTestApi(options: TestApiOptions): Promise<TestApi> {
   const tokens = Object.fromEntries(
     Object.keys(KEYS).map((name) => [name, given[name as KeyName] ?? newApiKey(name).token]),
   ) as TestApi['tokens'];
-  const config = configurationFrom({
+  const config = buildConfigurationFromObject({
     ...more,
     redis: { url: redisUrl, allowNoPersistence: true },
     stores: Object.fromEntries(

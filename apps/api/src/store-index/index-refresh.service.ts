@@ -66,13 +66,14 @@ export class IndexRefreshService {
    */
   #indexArrivals(store: string, arrivals: readonly RecentArrival[]): Promise<void> {
     const { cluster, snapshot } = arrivals.at(-1)!;
-    const name = `${store} ${snapshot}`;
+    const scanKey = `${store} ${snapshot}`;
     const startIndexing = (): Promise<void> =>
       arrivals.length === 1
         ? this.#storeIndex.addSnapshot(store, arrivals[0]!)
         : this.#storeIndex.scanCluster(store, cluster);
-    const runningScan = this.#scans.get(name) ?? startIndexing().finally(() => this.#scans.delete(name));
-    this.#scans.set(name, runningScan);
+    const runningScan =
+      this.#scans.get(scanKey) ?? startIndexing().finally(() => this.#scans.delete(scanKey));
+    this.#scans.set(scanKey, runningScan);
     return runningScan;
   }
 
@@ -120,27 +121,27 @@ function isIndexed({ contents }: StoreState, { cluster, snapshot }: RecentArriva
 }
 
 /** A request retries an unscanned store at most this often, and waits this long for it. */
-const LOOK_AGAIN_MS = 2000;
+const SCAN_RETRY_MS = 2000;
 const NEVER = new AbortController().signal;
 
 /**
  * The stores that have not been scanned since startup, after one more attempt. Their contents are unknown, so
  * they must not be reported as empty.
  *
- * @param isMeant whether a store is relevant to the request
+ * @param isRelevantStore whether a store is relevant to the request
  */
 export async function findUnscannedStores(
   storeIndex: StoreIndexService,
-  isMeant: (store: string) => boolean,
+  isRelevantStore: (store: string) => boolean,
 ): Promise<readonly StoreState[]> {
   const listUnscanned = (): StoreState[] =>
-    storeIndex.all().filter(({ name, scannedAt }) => scannedAt === undefined && isMeant(name));
+    storeIndex.all().filter(({ name, scannedAt }) => scannedAt === undefined && isRelevantStore(name));
   const staleStores = listUnscanned().filter(
-    ({ checkedAt }) => checkedAt === undefined || Date.now() - checkedAt.getTime() > LOOK_AGAIN_MS,
+    ({ checkedAt }) => checkedAt === undefined || Date.now() - checkedAt.getTime() > SCAN_RETRY_MS,
   );
   await waitForAllWithTimeout(
     staleStores.map(({ name }) => storeIndex.scan(name, NEVER)),
-    LOOK_AGAIN_MS,
+    SCAN_RETRY_MS,
   );
   return listUnscanned();
 }

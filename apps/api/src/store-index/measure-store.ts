@@ -5,14 +5,14 @@ import {
   clusterPrefix,
   KlosetStoreError,
   parseObjectName,
-  readPlainRecord,
+  readRecordWithoutDecrypting,
   readUnverifiedReplacements,
   requireMemoryForNames,
   tableName,
 } from '@etcd-kloset/kloset';
 import { type OpenedStore } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
-import { type CatalogFindings, readCatalogFindings, usesLocks } from '@etcd-kloset/catalog';
+import { type CatalogFindings, readCatalogFindings, usesObjectLocks } from '@etcd-kloset/catalog';
 
 interface Measures {
   readonly objects: number;
@@ -52,10 +52,10 @@ export async function measureStore(
 ): Promise<StoreMeasures> {
   const { store, ring } = openedStore;
   const folders = new Map<string, { objects: number; kept: number }>();
-  const ids = new Map<string, Hash>();
-  const configurations = createHash('sha256');
-  const needsCatalog = new Set<string>();
-  const hasLocks = await usesLocks(store);
+  const idHashesByFolder = new Map<string, Hash>();
+  const definitionNamesHash = createHash('sha256');
+  const foldersNeedingCatalog = new Set<string>();
+  const hasLocks = await usesObjectLocks(store);
   const clustersWithChangeLog = new Set<string>();
   // Read the records before listing, so that every object they need already existed when the listing began.
   const neededObjects = await listNeededObjects(openedStore, snapshots, signal);
@@ -68,17 +68,18 @@ export async function measureStore(
     sums.objects++;
     sums.kept += size;
     if (neededObjects.get(name)?.size === size) neededObjects.delete(name);
-    if (kind === 'config') configurations.update(name);
+    if (kind === 'config') definitionNamesHash.update(name);
     if (kind === 'followed') clustersWithChangeLog.add(cluster);
-    if (kind === 'followed' || kind === 'forgotten' || kind === 'incomplete') needsCatalog.add(cluster);
+    if (kind === 'followed' || kind === 'forgotten' || kind === 'incomplete')
+      foldersNeedingCatalog.add(cluster);
     if (kind !== 'snapshot') continue;
-    if (hasLocks) needsCatalog.add(cluster);
-    const digest = ids.get(cluster) ?? createHash('sha256');
-    ids.set(cluster, digest.update(id));
+    if (hasLocks) foldersNeedingCatalog.add(cluster);
+    const digest = idHashesByFolder.get(cluster) ?? createHash('sha256');
+    idHashesByFolder.set(cluster, digest.update(id));
   }
-  await dropReplacedObjects(store, neededObjects);
+  await excludeRepairedObjects(store, neededObjects);
   const incompleteSnapshots = [...new Set([...neededObjects.values()].map(({ by }) => by))];
-  const findings = await mapConcurrently(needsCatalog, READS_AT_ONCE, async (folder) => {
+  const findings = await mapConcurrently(foldersNeedingCatalog, READS_AT_ONCE, async (folder) => {
     signal.throwIfAborted();
     return [
       folder,
@@ -89,14 +90,14 @@ export async function measureStore(
     findings: Object.fromEntries(findings),
     at: new Date(),
     folders,
-    ids: new Map([...ids].map(([folder, digest]) => [folder, digest.digest('base64url')])),
-    configurations: configurations.digest('base64url'),
+    ids: new Map([...idHashesByFolder].map(([folder, digest]) => [folder, digest.digest('base64url')])),
+    configurations: definitionNamesHash.digest('base64url'),
     incomplete: incompleteSnapshots,
   };
 }
 
 /** Removes the missing objects for which `etcd-kloset repair` has written a replacement object. */
-async function dropReplacedObjects(
+async function excludeRepairedObjects(
   store: OpenedStore['store'],
   neededObjects: Map<string, NeededObject>,
 ): Promise<void> {
@@ -137,7 +138,10 @@ async function listNeededObjects(
   await mapConcurrently(snapshots, READS_AT_ONCE, async (location) => {
     signal.throwIfAborted();
     try {
-      const { needs } = await readPlainRecord(clusterById(store, ring, location.folder), location.id);
+      const { needs } = await readRecordWithoutDecrypting(
+        clusterById(store, ring, location.folder),
+        location.id,
+      );
       for (const { kind, digest, size } of needs) {
         neededObjects.set((kind === 'chunk' ? chunkName : tableName)(location.folder, digest), {
           size,

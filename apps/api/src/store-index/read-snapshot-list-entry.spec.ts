@@ -1,5 +1,5 @@
-import { openOwnerKeys, openStore, readOwnerSecrets, rotateKeys } from '@etcd-kloset/kloset';
-import { configurationFrom, createStorePool } from '@etcd-kloset/platform';
+import { decryptMasterKeysAsOwner, openStore, readOwnerSecrets, rotateKeys } from '@etcd-kloset/kloset';
+import { buildConfigurationFromObject, createStorePool } from '@etcd-kloset/platform';
 import { openStorage } from '@etcd-kloset/storage';
 import { type MadeUpSnapshot, putRecords } from '../spec-support/put-records.ts';
 import { makeTestStore, type TestStore } from '../spec-support/test-store.ts';
@@ -13,7 +13,7 @@ async function sampleView(overrides: Omit<MadeUpSnapshot, 'time'>) {
   const [id] = await putRecords(store, 'a', [{ time: new Date(0), ...overrides }]);
   const { url, writerKeyFile } = store;
   const stores = createStorePool({
-    stores: configurationFrom({ stores: { main: { url, writerKeyFile } } }).stores,
+    stores: buildConfigurationFromObject({ stores: { main: { url, writerKeyFile } } }).stores,
   });
   const opened = await stores.open('main', 'read');
   const view = await readSnapshotView(opened, opened.ring.clusterIdOf('a'), id!);
@@ -46,13 +46,13 @@ describe('the list view of a snapshot', () => {
     const files = { identityFiles: [store.identityFile], passphraseFiles: [] };
     const secrets = await readOwnerSecrets(files, () => undefined);
     const atHand = await openStore(storage);
-    await rotateKeys(atHand, await openOwnerKeys(atHand, secrets));
+    await rotateKeys(atHand, await decryptMasterKeysAsOwner(atHand, secrets));
     await storage.close();
     const hour = (hours: number) => ({ time: new Date(Date.now() + hours * 3_600_000) });
     const ids = await putRecords(store, 'a', [hour(-1), hour(2)]);
 
     const { url, identityFile } = store;
-    const { stores } = configurationFrom({ stores: { main: { url, identityFile } } });
+    const { stores } = buildConfigurationFromObject({ stores: { main: { url, identityFile } } });
     const pool = createStorePool({ stores });
     const opened = await pool.open('main', 'read');
     const folder = opened.ring.clusterIdOf('a');

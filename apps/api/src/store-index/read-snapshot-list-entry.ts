@@ -42,7 +42,7 @@ const ROTATED_KEY_VERDICT = {
 } as const;
 
 /** The size limit of one indexed view. A normal one has a few hundred bytes. */
-const MOST_CHARACTERS = 64 * 1024;
+const MAX_VIEW_CHARACTERS = 64 * 1024;
 
 /** Reads a snapshot's record and returns its list view, or undefined if the record is unreadable. */
 export async function readSnapshotView(
@@ -52,16 +52,16 @@ export async function readSnapshotView(
 ): Promise<SnapshotView | undefined> {
   try {
     const { summary, epoch } = await readSummaryAndEpoch(clusterById(store, ring, folder), id);
-    const isMadeLate = arrivedAfterEpochEnd(ring, epoch, parseIdTime(id));
-    const fullView = isMadeLate
+    const usedRotatedKey = arrivedAfterEpochEnd(ring, epoch, parseIdTime(id));
+    const fullView = usedRotatedKey
       ? { ...toSnapshotView(summary, config.name), ...ROTATED_KEY_VERDICT }
       : toSnapshotView(summary, config.name);
     const { source, revision, parent, copiedFrom, etcd, opaqueReason } = summary;
-    const whenMade = { source, revision, parent, copiedFrom, etcd, opaqueReason };
+    const orderingFields = { source, revision, parent, copiedFrom, etcd, opaqueReason };
     const facts = toSnapshotEvidence(summary);
-    if (fitsSizeLimit([fullView, whenMade, facts])) {
+    if (fitsSizeLimit([fullView, orderingFields, facts])) {
       evidence.set(fullView, facts);
-      orderingFieldsByView.set(fullView, whenMade);
+      orderingFieldsByView.set(fullView, orderingFields);
       return fullView;
     }
     const view = { ...fullView, proofReason: undefined, labels: {}, warnings: [TOO_LONG] };
@@ -76,7 +76,7 @@ export async function readSnapshotView(
 const TOO_LONG = 'The labels and warnings are too long for a list. Get the snapshot by its id to see them.';
 
 function fitsSizeLimit(value: unknown): boolean {
-  return JSON.stringify(value).length <= MOST_CHARACTERS;
+  return JSON.stringify(value).length <= MAX_VIEW_CHARACTERS;
 }
 
 function toSnapshotView(summary: SnapshotSummary, store: string): SnapshotView {
@@ -110,8 +110,8 @@ export async function resolveLatestView(
   folder: string,
   { ids, newest }: { readonly ids: readonly string[]; readonly newest: ReadonlyMap<string, SnapshotView> },
 ): Promise<SnapshotView | undefined> {
-  const [oldestHeld] = newest.keys();
-  if (oldestHeld === undefined) return undefined;
+  const [oldestIndexedId] = newest.keys();
+  if (oldestIndexedId === undefined) return undefined;
   const { store, ring } = openedStore;
   const readOrderingFields = async (id: string): Promise<DatedSnapshot | undefined> => {
     const view = newest.get(id);
@@ -125,7 +125,7 @@ export async function resolveLatestView(
     }
   };
   const latestSnapshot = await chooseLatestSnapshot({
-    ids: ids.filter((id) => id < oldestHeld || (newest.has(id) && newest.get(id)?.endedKeys !== true)),
+    ids: ids.filter((id) => id < oldestIndexedId || (newest.has(id) && newest.get(id)?.endedKeys !== true)),
     read: readOrderingFields,
     now: () => store.storage.now().catch(() => new Date()),
   });
@@ -136,7 +136,7 @@ export async function resolveLatestView(
 }
 
 /** Reads a snapshot's summary, and marks it as unverified if it was made with a key that had been rotated. */
-export async function readSummaryWithKeyCheck(cluster: Cluster, id: string): Promise<SnapshotSummary> {
+export async function readSummaryFlaggingRotatedKey(cluster: Cluster, id: string): Promise<SnapshotSummary> {
   const { summary, epoch } = await readSummaryAndEpoch(cluster, id);
   return arrivedAfterEpochEnd(cluster.ring, epoch, parseIdTime(id))
     ? { ...summary, ...ROTATED_KEY_VERDICT }

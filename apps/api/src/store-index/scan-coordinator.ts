@@ -73,10 +73,11 @@ export function createScanCoordinator({ client, prefix }: RedisHandle): ScanCoor
   const reportKey = (store: string): string => keys.schedule(prefix, `seen/${store}`);
   return {
     async acquire(store, forMs) {
-      const lease = buildLeaseKey(store);
-      const isFree = (await orRedisError(client.set(lease, instanceId, 'PX', forMs, 'NX'))) === 'OK';
-      const holdsLease = isFree || (await orRedisError(client.get(lease))) === instanceId;
-      if (!isFree && holdsLease) await orRedisError(client.pexpire(lease, forMs));
+      const leaseKey = buildLeaseKey(store);
+      const isNewlyAcquired =
+        (await orRedisError(client.set(leaseKey, instanceId, 'PX', forMs, 'NX'))) === 'OK';
+      const holdsLease = isNewlyAcquired || (await orRedisError(client.get(leaseKey))) === instanceId;
+      if (!isNewlyAcquired && holdsLease) await orRedisError(client.pexpire(leaseKey, forMs));
       return holdsLease;
     },
     async publish({ name, contents, checkedAt = new Date(), error, measures, endangeredBy }, forMs) {

@@ -40,13 +40,13 @@ export async function scanStore(
     const knownOlderIds = previousScan === undefined ? [] : listOlderIds(previousScan);
     return [folder, await scanFolder(openedStore, folder, previousScan, knownOlderIds, signal)] as const;
   });
-  const now = new Map([...before, ...scans]);
-  const hasSnapshots = (folder: string): boolean => (now.get(folder)?.ids.length ?? 0) > 0;
+  const scansByFolder = new Map([...before, ...scans]);
+  const hasSnapshots = (folder: string): boolean => (scansByFolder.get(folder)?.ids.length ?? 0) > 0;
   return {
-    found: new Map(folders.filter(hasSnapshots).map((folder) => [folder, now.get(folder)!])),
+    found: new Map(folders.filter(hasSnapshots).map((folder) => [folder, scansByFolder.get(folder)!])),
     unfilled: folders
       .filter((folder) => !hasSnapshots(folder))
-      .map((folder) => [folder, now.get(folder)?.scanStartedAt]),
+      .map((folder) => [folder, scansByFolder.get(folder)?.scanStartedAt]),
   };
 }
 
@@ -59,7 +59,7 @@ export async function scanFolder(
   signal: AbortSignal,
 ): Promise<FolderScan> {
   const scanStartedAt = performance.now();
-  const arrivalTimes = await listRecords(openedStore, folder, knownOlderIds.at(-1), signal);
+  const arrivalTimes = await listRecordArrivalTimes(openedStore, folder, knownOlderIds.at(-1), signal);
   const ids = [...knownOlderIds, ...arrivalTimes.keys()];
   const newestViews = await readNewestRecords(openedStore, folder, ids, before?.newest, signal);
   const [firstView] = newestViews.values();
@@ -83,15 +83,15 @@ export async function scanFolder(
 /**
  * Indexes a snapshot that a worker has reported, without listing the folder.
  *
- * @param keep receives the new state synchronously
+ * @param saveScan receives the new state synchronously
  * @returns false if a listing is needed, because the record is unreadable or older than the indexed ones
  */
-export async function indexReportedSnapshot(
+export async function tryIndexReportedSnapshot(
   openedStore: OpenedStore,
   folder: string,
   { snapshot, at }: Pick<RecentArrival, 'snapshot' | 'at'>,
   getCurrentScan: () => FolderScan | undefined,
-  keep: (look: FolderScan) => void,
+  saveScan: (look: FolderScan) => void,
 ): Promise<boolean> {
   // Bypass the cache, which cannot show that the store has the record.
   const uncachedStore = { ...openedStore, store: { ...openedStore.store, cache: undefined } };
@@ -119,7 +119,7 @@ export async function indexReportedSnapshot(
     );
     // Start over if the folder's state changed during the await.
     if (getCurrentScan() !== previousScan) continue;
-    keep({
+    saveScan({
       ...previousScan,
       ids,
       newest: newestViews,
@@ -132,7 +132,7 @@ export async function indexReportedSnapshot(
 }
 
 /** The ids of a folder's records in order, with their arrival times. */
-async function listRecords(
+async function listRecordArrivalTimes(
   { store }: OpenedStore,
   folder: string,
   afterId: string | undefined,
@@ -184,21 +184,21 @@ const SLACK_MS = 2 * 60_000;
  */
 export function chooseFoldersToScan(
   folders: readonly string[],
-  knownOf: (folder: string) => FolderScanState | undefined,
+  getScanState: (folder: string) => FolderScanState | undefined,
   maxFolders: number,
 ): string[] {
-  const [now, date] = [performance.now(), Date.now()];
+  const [now, wallClockMs] = [performance.now(), Date.now()];
   const knownFolders = folders.flatMap((folder) => {
-    const folderState = knownOf(folder);
+    const folderState = getScanState(folder);
     if (folderState === undefined) return [];
     const waitedMs = now - folderState.scanStartedAt;
-    return [{ folder, waitedMs, isExpected: isNewSnapshotExpected(folderState, waitedMs, date) }];
+    return [{ folder, waitedMs, isExpected: isNewSnapshotExpected(folderState, waitedMs, wallClockMs) }];
   });
   const dueFolders = knownFolders
     .sort((a, b) => Number(b.isExpected) - Number(a.isExpected) || b.waitedMs - a.waitedMs)
     .slice(0, maxFolders);
   return [
-    ...folders.filter((folder) => knownOf(folder) === undefined),
+    ...folders.filter((folder) => getScanState(folder) === undefined),
     ...dueFolders.map(({ folder }) => folder),
   ];
 }
@@ -214,6 +214,6 @@ function isNewSnapshotExpected({ arrived }: FolderScanState, waitedMs: number, n
   if (previousArrivalMs === undefined || lastArrivalMs === undefined) return false;
   const lateMs = now - (lastArrivalMs + Math.max(0, lastArrivalMs - previousArrivalMs) + SLACK_MS);
   if (lateMs < 0) return false;
-  const wasLateMs = lateMs - waitedMs;
-  return wasLateMs < 0 || waitedMs >= Math.max(SLACK_MS, wasLateMs);
+  const overdueAtLastScanMs = lateMs - waitedMs;
+  return overdueAtLastScanMs < 0 || waitedMs >= Math.max(SLACK_MS, overdueAtLastScanMs);
 }

@@ -3,7 +3,7 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { connectRedis, keys, recordArrival, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import {
-  configurationFrom,
+  buildConfigurationFromObject,
   createStorePool,
   type StoreOperation,
   type StorePool,
@@ -57,7 +57,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     const { url, writerKeyFile } = store;
     const requests: StoreOperation[] = [];
     const stores = createStorePool({
-      stores: configurationFrom({ stores: { main: { url, writerKeyFile } } }).stores,
+      stores: buildConfigurationFromObject({ stores: { main: { url, writerKeyFile } } }).stores,
       onRequest: ({ operation }) => requests.push(operation),
     });
     const started = {
@@ -233,8 +233,9 @@ await describeWith(requireRedis(), 'the store index', (program) => {
 
   it('reports harmful bucket lifecycle rules once per set of rules', async () => {
     const pool = createStorePool({
-      stores: configurationFrom({ stores: { main: { url: store.url, writerKeyFile: store.writerKeyFile } } })
-        .stores,
+      stores: buildConfigurationFromObject({
+        stores: { main: { url: store.url, writerKeyFile: store.writerKeyFile } },
+      }).stores,
     });
     opened.push(pool);
     let rules: LifecycleRule[] = [];

@@ -1,12 +1,12 @@
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { type EventData, type RecentArrival } from '@etcd-kloset/jobs/internal';
-import { listClusterIds, findHarmfulRules, snapshotName } from '@etcd-kloset/kloset';
+import { listClusterIds, findHarmfulRules, snapshotRecordName } from '@etcd-kloset/kloset';
 import { type Boot, BOOT } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { digestOfIds, measureStore, type SnapshotLocation } from './measure-store.ts';
 import { type ScanReport } from './scan-coordinator.ts';
-import { indexReportedSnapshot, scanFolder, scanStore, chooseFoldersToScan } from './scan-store.ts';
+import { tryIndexReportedSnapshot, scanFolder, scanStore, chooseFoldersToScan } from './scan-store.ts';
 import {
   findNewestImport,
   findNewestVerified,
@@ -94,10 +94,18 @@ export class StoreIndexService {
     const openedStore = await this.#boot.stores.open(name, 'read');
     const folder = openedStore.ring.clusterIdOf(arrival.cluster);
     const getIndexedCluster = () => this.#states.get(name)!.contents.get(folder);
-    const isAdded = await indexReportedSnapshot(openedStore, folder, arrival, getIndexedCluster, (look) => {
-      const folderScan = { ...look, older: getIndexedCluster()?.older };
-      this.#update(name, { contents: new Map([...this.#states.get(name)!.contents, [folder, folderScan]]) });
-    });
+    const isAdded = await tryIndexReportedSnapshot(
+      openedStore,
+      folder,
+      arrival,
+      getIndexedCluster,
+      (newScan) => {
+        const folderScan = { ...newScan, older: getIndexedCluster()?.older };
+        this.#update(name, {
+          contents: new Map([...this.#states.get(name)!.contents, [folder, folderScan]]),
+        });
+      },
+    );
     if (!isAdded) await this.scanCluster(name, arrival.cluster);
   }
 
@@ -111,7 +119,7 @@ export class StoreIndexService {
     const { store, ring } = await this.#boot.stores.open(name, 'read');
     const folders = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
     const recordInfos = await mapConcurrently(folders, ASKED_AT_ONCE, (folder) =>
-      store.storage.stat(snapshotName(folder, snapshot)),
+      store.storage.stat(snapshotRecordName(folder, snapshot)),
     );
     await this.#rescanFolders(
       name,
@@ -158,7 +166,7 @@ export class StoreIndexService {
       ...(error === undefined ? { scannedAt: at } : {}),
     });
     if (measures !== undefined && measures.at.getTime() !== previousReport?.measures?.at.getTime()) {
-      const contents = await this.#summarizeOlder(name, signal);
+      const contents = await this.#refreshOlderSnapshotSummaries(name, signal);
       const sizes = Object.entries(measures.folders).map(
         ([folder, [objects, keptBytes]]) => [folder, { objects, kept: keptBytes }] as const,
       );
@@ -180,9 +188,9 @@ export class StoreIndexService {
   async measure(name: string, signal: AbortSignal): Promise<readonly SnapshotLocation[]> {
     const openedStore = await this.#boot.stores.open(name, 'read');
     if (this.#states.get(name)!.scannedAt === undefined) await this.scan(name, signal);
-    await this.#summarizeOlder(name, signal);
+    await this.#refreshOlderSnapshotSummaries(name, signal);
     const snapshotsToCheck = [
-      ...listNewestVerified(this.#states.get(name)!),
+      ...listNewestVerifiedOrImported(this.#states.get(name)!),
       ...listIncompleteSnapshots(this.#states.get(name)!.incomplete),
     ];
     const { ids, ...measures } = await measureStore(openedStore, snapshotsToCheck, signal);
@@ -197,7 +205,7 @@ export class StoreIndexService {
     const contents =
       foldersToScan.length === 0
         ? this.#states.get(name)!.contents
-        : await this.#summarizeOlder(name, signal);
+        : await this.#refreshOlderSnapshotSummaries(name, signal);
     const knownIncomplete = this.#states.get(name)!.incomplete;
     this.#update(name, {
       measures: { ...measures, contents },
@@ -262,9 +270,9 @@ export class StoreIndexService {
     const scans = await mapConcurrently(folders, FOLDERS_AT_ONCE, (folder) =>
       scanFolder(openedStore, folder, this.#states.get(name)!.contents.get(folder), [], signal),
     );
-    const newScans = new Map(scans.map((look, at) => [folders[at]!, look]));
-    const now = applyFolderScans(this.#states.get(name)!.contents, newScans);
-    this.#update(name, { contents: new Map([...now].filter(([, { ids }]) => ids.length > 0)) });
+    const newScans = new Map(scans.map((newScan, at) => [folders[at]!, newScan]));
+    const updatedContents = applyFolderScans(this.#states.get(name)!.contents, newScans);
+    this.#update(name, { contents: new Map([...updatedContents].filter(([, { ids }]) => ids.length > 0)) });
   }
 
   #findChangedFolders(name: string, digests: ReadonlyMap<string, string>): string[] {
@@ -275,7 +283,7 @@ export class StoreIndexService {
     });
   }
 
-  async #summarizeOlder(name: string, signal: AbortSignal): Promise<StoreContents> {
+  async #refreshOlderSnapshotSummaries(name: string, signal: AbortSignal): Promise<StoreContents> {
     const openedStore = await this.#boot.stores.open(name, 'read');
     const olderSummaries = await summarizeOlderSnapshots(
       openedStore,
@@ -319,7 +327,7 @@ function toPublicError(error: unknown): { code: string; message: string; advice?
 }
 
 /** The newest verified or imported snapshot of each cluster. */
-function listNewestVerified({ contents, incomplete }: StoreState): SnapshotLocation[] {
+function listNewestVerifiedOrImported({ contents, incomplete }: StoreState): SnapshotLocation[] {
   return [...contents].flatMap(([folder, indexedCluster]) => {
     const newestVerified = findNewestVerified(indexedCluster, incomplete.get(folder));
     const newestSnapshot =
@@ -328,10 +336,10 @@ function listNewestVerified({ contents, incomplete }: StoreState): SnapshotLocat
   });
 }
 
-function groupIdsByFolder(places: readonly SnapshotLocation[]): Map<string, Set<string>> {
-  const placesByFolder = Map.groupBy(places, ({ folder }) => folder);
+function groupIdsByFolder(locations: readonly SnapshotLocation[]): Map<string, Set<string>> {
+  const locationsByFolder = Map.groupBy(locations, ({ folder }) => folder);
   return new Map(
-    [...placesByFolder].map(([folder, folderSnapshots]) => [
+    [...locationsByFolder].map(([folder, folderSnapshots]) => [
       folder,
       new Set(folderSnapshots.map(({ id }) => id)),
     ]),

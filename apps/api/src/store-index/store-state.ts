@@ -149,15 +149,15 @@ export function applyFolderScans(
   newScans: ReadonlyMap<string, FolderScan>,
   startedAt = -Infinity,
 ): StoreContents {
-  const now = new Map(
+  const mergedContents = new Map(
     [...contents].filter(([folder, scan]) => newScans.has(folder) || scan.scanStartedAt >= startedAt),
   );
   for (const [folder, newScan] of newScans) {
-    const previousScan = now.get(folder);
+    const previousScan = mergedContents.get(folder);
     if (previousScan === undefined || isLaterScan(newScan, previousScan))
-      now.set(folder, { ...newScan, older: previousScan?.older });
+      mergedContents.set(folder, { ...newScan, older: previousScan?.older });
   }
-  return now;
+  return mergedContents;
 }
 
 function isLaterScan(a: FolderScan, b: FolderScan): boolean {
@@ -221,15 +221,15 @@ export function findNewestClusterSnapshots(state: StoreState | undefined, cluste
   const excludedIds = new Set([...incompleteSnapshots, ...(findings?.forgotten ?? [])]);
   const newestProven = findNewestVerified(indexedCluster, excludedIds);
   // The listing does not show that a snapshot was forgotten or has lost data, so the catalog's choice applies then.
-  const isOverruled =
+  const isLatestExcluded =
     findings !== undefined &&
     indexedCluster.latest !== undefined &&
     excludedIds.has(indexedCluster.latest.id);
-  const newestSnapshot = isOverruled
+  const newestSnapshot = isLatestExcluded
     ? indexedCluster.newest.get(findings.latest ?? '')
     : indexedCluster.latest;
   const restorableSnapshot = findNewestImport(indexedCluster, excludedIds, newestProven) ?? newestProven;
-  const isKnown =
+  const isRestorabilityKnown =
     restorableSnapshot !== undefined ||
     indexedCluster.older !== undefined ||
     listOlderIds(indexedCluster).length === 0;
@@ -245,7 +245,7 @@ export function findNewestClusterSnapshots(state: StoreState | undefined, cluste
     silentFollower: findings?.silentFollower,
     newestProven,
     restorable: restorableSnapshot,
-    snapshots: isKnown ? countReadable(indexedCluster) : undefined,
+    snapshots: isRestorabilityKnown ? countReadable(indexedCluster) : undefined,
   };
 }
 
@@ -282,7 +282,7 @@ export function findNewestVerified(
  * The measured sizes of a store. @param onlyFolders the cluster folders to count; by default the whole store is
  * counted
  */
-export function sumSizes(
+export function sumMeasuredStoreSizes(
   { measures }: Pick<StoreState, 'measures'>,
   onlyFolders?: ReadonlySet<string>,
 ): StoreView['sizes'] {

@@ -15,7 +15,7 @@ import {
 
 const READS_AT_ONCE = 8;
 
-const countedSchema = z.object({
+const cachedSummarySchema = z.object({
   last: z.string(),
   /** A digest of all ids up to `last`, to detect that the set has changed. */
   digest: z.string(),
@@ -23,7 +23,7 @@ const countedSchema = z.object({
   unreadable: z.array(z.string()),
   newestProven: snapshotSchema.omit({ copies: true }).optional(),
 });
-type CachedSummary = z.infer<typeof countedSchema>;
+type CachedSummary = z.infer<typeof cachedSummarySchema>;
 
 const EMPTY_SUMMARY: CachedSummary = { last: '', digest: digestCoveredIds([]), streamed: 0, unreadable: [] };
 
@@ -38,7 +38,7 @@ export async function summarizeOlderSnapshots(
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, OlderSnapshots>> {
   const key = keys.schedule(redis.prefix, `older/${openedStore.config.name}`);
-  const counts = new Map<string, OlderSnapshots>();
+  const summariesByFolder = new Map<string, OlderSnapshots>();
   for (const [folder, indexedCluster] of contents) {
     if (listOlderIds(indexedCluster).length === 0) continue;
     const cachedJson = await orRedisError(redis.client.hget(key, folder));
@@ -52,9 +52,9 @@ export async function summarizeOlderSnapshots(
     const text = JSON.stringify(summary);
     // Save each folder at once, so that a shutdown does not lose the progress.
     if (text !== cachedJson) await orRedisError(redis.client.hset(key, folder, text));
-    counts.set(folder, summary);
+    summariesByFolder.set(folder, summary);
   }
-  return counts;
+  return summariesByFolder;
 }
 
 /** Extends the cached summary, or starts over if the snapshots that it covers have changed. */
@@ -92,7 +92,7 @@ async function extendSummary(
 
 function parseCachedSummary(text: string | null): CachedSummary {
   // Another version may have written a different format.
-  return (text === null ? undefined : countedSchema.safeParse(JSON.parse(text)).data) ?? EMPTY_SUMMARY;
+  return (text === null ? undefined : cachedSummarySchema.safeParse(JSON.parse(text)).data) ?? EMPTY_SUMMARY;
 }
 
 /**

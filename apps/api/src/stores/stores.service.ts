@@ -7,7 +7,12 @@ import { CopiesService } from '../copies/copies.service.ts';
 import { type Page, type PageRequest, compareByKey, paginate } from '../http/pagination.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { type StoreState, countReadable, sumSizes, listUnreadableIds } from '../store-index/store-state.ts';
+import {
+  type StoreState,
+  countReadable,
+  sumMeasuredStoreSizes,
+  listUnreadableIds,
+} from '../store-index/store-state.ts';
 import { describeRetentionRules } from '../maintenance/retention-rules.ts';
 
 /** Reports the state, contents and growth of stores. */
@@ -64,7 +69,7 @@ export class StoresService {
     const visibleClusters = [...contents].filter(([, { cluster }]) =>
       this.clusterAccess.maySee(principal, cluster),
     );
-    const isAll = principal.clusters === undefined;
+    const seesAllClusters = principal.clusters === undefined;
     const { retention, retentionFor } = this.boot.stores.config(name);
     return {
       name,
@@ -85,14 +90,17 @@ export class StoresService {
       lock: state.lock && { ...state.lock },
       clusters: visibleClusters.length,
       snapshots: visibleClusters.reduce((sum, [, indexedCluster]) => sum + countReadable(indexedCluster), 0),
-      unreadable: isAll
+      unreadable: seesAllClusters
         ? visibleClusters.reduce(
             (sum, [, indexedCluster]) => sum + listUnreadableIds(indexedCluster).length,
             0,
           )
         : 0,
-      sizes: sumSizes(state, isAll ? undefined : new Set(visibleClusters.map(([folder]) => folder))),
-      ...(isAll
+      sizes: sumMeasuredStoreSizes(
+        state,
+        seesAllClusters ? undefined : new Set(visibleClusters.map(([folder]) => folder)),
+      ),
+      ...(seesAllClusters
         ? {
             endangeredBy: state.endangeredBy?.map(({ message }) => message),
             copies: this.#describeCopies(name),

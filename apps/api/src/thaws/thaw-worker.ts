@@ -118,7 +118,7 @@ async function emitThawFailed(
 }
 
 /** Longer than any retrieval takes. The limit prevents an old job from being replayed forever. */
-const GOOD_FOR_MS = 7 * 24 * 3600 * 1000;
+const MAX_SIGNED_JOB_AGE_MS = 7 * 24 * 3600 * 1000;
 
 type ThawRequest = Pick<ThawJob, 'store' | 'folder' | 'snapshot' | 'tier' | 'days' | 'requestedAt'>;
 
@@ -133,7 +133,7 @@ export function signThawJob<Job extends ThawRequest>(
 /** @throws KlosetStoreError `key.epoch` */
 function isAuthenticThaw(ring: KeyRing, job: ThawJob, now = Date.now()): boolean {
   const { authentic, requestedAt } = job;
-  if (authentic === undefined || now - Date.parse(requestedAt) > GOOD_FOR_MS) return false;
+  if (authentic === undefined || now - Date.parse(requestedAt) > MAX_SIGNED_JOB_AGE_MS) return false;
   return isSameMac(authentic.mac, computeThawMac(ring, authentic.epoch, job));
 }
 

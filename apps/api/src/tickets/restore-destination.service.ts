@@ -52,7 +52,9 @@ export class RestoreDestinationService {
     const readLive = (connection: EtcdConnection): Promise<LiveAuthState> =>
       readLiveAuthState({ ...connection, ...timeouts, signal });
     const liveAuthState =
-      destination === undefined ? UNKNOWN : await this.#ask(destination, readLive, () => UNKNOWN);
+      destination === undefined
+        ? UNKNOWN
+        : await this.#queryLiveCluster(destination, readLive, () => UNKNOWN);
     const { store, ring } = await this.boot.stores.open(backups.store, 'decrypt');
     return { users, live: liveAuthState, destination: clusterByName(store, ring, backups.cluster) };
   }
@@ -64,20 +66,20 @@ export class RestoreDestinationService {
     prefix: string,
     signal: AbortSignal,
   ): Promise<PrefixChanges | string> {
-    return this.#ask<PrefixChanges | string>(
+    return this.#queryLiveCluster<PrefixChanges | string>(
       destination,
       (connection) => countPrefixChanges(snapshot, connection, Buffer.from(prefix), signal),
       (error) => `the keys cannot be compared with ${destination.name}: ${describeError(error)}`,
     );
   }
 
-  async #ask<Answer>(
+  async #queryLiveCluster<Answer>(
     cluster: RegisteredCluster,
-    question: (connection: EtcdConnection) => Promise<Answer>,
+    runQuery: (connection: EtcdConnection) => Promise<Answer>,
     onFailure: (error: Error) => Answer,
   ): Promise<Answer> {
     try {
-      return await question(await loadRegisteredConnection(this.boot, cluster));
+      return await runQuery(await loadRegisteredConnection(this.boot, cluster));
     } catch (error) {
       if (!isKlosetError(error)) throw error;
       return onFailure(error);

@@ -33,7 +33,7 @@ export class RestorePlanService {
     const point = await this.restorePoints
       .select(withoutClusterLimit(caller), request, {}, signal)
       .catch(async (error: unknown) => {
-        throw (await this.#explainDataLoss(error, request)) ?? error;
+        throw (await this.#rewriteDataLossAdvice(error, request)) ?? error;
       });
     const { base } = point;
     // A time may resolve to an older snapshot, which can have other labels.
@@ -46,7 +46,7 @@ export class RestorePlanService {
       const coldStorageWarnings = await requireThawed(this.boot, foundSnapshot);
       const { prefix, into, users = 'snapshot' } = query;
       // The backups of the base snapshot's cluster stand in for those of a destination that is not registered.
-      const backups = {
+      const destinationBackupScope = {
         cluster: destination?.name ?? foundSnapshot.cluster,
         store: destination?.store ?? foundSnapshot.store,
       };
@@ -58,7 +58,7 @@ export class RestorePlanService {
         hasOwnUsers: (prefix === undefined ? query.users : into) !== undefined,
         authentication:
           prefix === undefined
-            ? await this.destinations.readUsers(backups, destination, users, signal)
+            ? await this.destinations.readUsers(destinationBackupScope, destination, users, signal)
             : undefined,
       };
       const plan = await planRestore(point, choices, signal);
@@ -77,7 +77,8 @@ export class RestorePlanService {
         snapshotTime: base.summary.time,
         labels: base.summary.labels,
         revision: plan.revision ?? getRevisionRange(base.summary).to,
-        authentication: plan.authentication && describeAuthentication(plan.authentication, backups),
+        authentication:
+          plan.authentication && describeAuthentication(plan.authentication, destinationBackupScope),
         changes: typeof changes === 'object' ? changes : undefined,
         writtenAt: plan.time?.toISOString(),
         verification: plan.verification.status,
@@ -100,7 +101,7 @@ export class RestorePlanService {
    * Returns a data-loss error with advice for API users, or undefined for any other error. The original advice is a
    * `recover` command, which would replace a host's etcd instead of this restore's destination.
    */
-  async #explainDataLoss(
+  async #rewriteDataLossAdvice(
     error: unknown,
     scope: { readonly cluster: string; readonly store: string },
   ): Promise<Error | undefined> {
@@ -118,12 +119,14 @@ export class RestorePlanService {
 
 function describeAuthentication(
   { usersFrom, warnings, ...plan }: AuthenticationPlan,
-  backups: { readonly cluster: string; readonly store: string },
+  destinationBackupScope: { readonly cluster: string; readonly store: string },
 ): routes.RestorePlanView['authentication'] {
   return {
     ...plan,
     warnings: [...warnings],
     usersFrom:
-      usersFrom === undefined || usersFrom === 'none' ? usersFrom : { ...backups, snapshot: usersFrom },
+      usersFrom === undefined || usersFrom === 'none'
+        ? usersFrom
+        : { ...destinationBackupScope, snapshot: usersFrom },
   };
 }

@@ -1,7 +1,7 @@
 import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { BOOT, type Boot, PlatformError, type Principal } from '@etcd-kloset/platform';
-import { openSnapshot, requireUnambiguousName, withUsersOf } from '@etcd-kloset/restore';
+import { openSnapshot, requireUnambiguousLatest, withUsersOf } from '@etcd-kloset/restore';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Request, type Response } from 'express';
 import { createTokenCipher, type Tokens } from '../auth/encrypted-tokens.ts';
@@ -48,7 +48,7 @@ export class TicketsService {
     const foundSnapshot = await this.access.find(caller, reference, scope);
     if (reference === LATEST) {
       const openedStore = await this.#stores.open(foundSnapshot.store, 'read');
-      await requireUnambiguousName(
+      await requireUnambiguousLatest(
         await openSnapshot(openedStore.store, openedStore.ring, foundSnapshot.id, foundSnapshot.cluster),
       );
     }
@@ -81,11 +81,13 @@ export class TicketsService {
     const holder: Principal = { name: requestedBy, role: 'operator', clusters: undefined };
     const query = { cluster, store, revision, prefix, base64: false };
     const replaceUsers =
-      users && (async (baseSnapshot: OpenedSnapshot) => withUsersOf(baseSnapshot, await this.#open(users)));
+      users &&
+      (async (baseSnapshot: OpenedSnapshot) =>
+        withUsersOf(baseSnapshot, await this.#openUsersSourceSnapshot(users)));
     await this.downloads.send(holder, snapshot, { ...query, transform: replaceUsers }, request, response);
   }
 
-  async #open(source: FoundSnapshot | 'none'): Promise<OpenedSnapshot | undefined> {
+  async #openUsersSourceSnapshot(source: FoundSnapshot | 'none'): Promise<OpenedSnapshot | undefined> {
     if (source === 'none') return undefined;
     const { store, ring } = await this.#stores.open(source.store, 'decrypt');
     return openSnapshot(store, ring, source.id, source.cluster);

@@ -38,10 +38,10 @@ const HOUR_MS = 3_600_000;
  * How long the queue of an unconfigured webhook is kept, because a replica with a newer or older configuration may
  * still use it.
  */
-const FORGOTTEN_AFTER_MS = 24 * HOUR_MS;
+const UNUSED_QUEUE_GRACE_MS = 24 * HOUR_MS;
 
 /** Removes the queue of a webhook, with its dead letters, when no replica has had it in its configuration for a day. */
-export function removeUnusedWebhookQueues(
+export function startWebhookQueueCleanup(
   { config, log }: Pick<Boot, 'config' | 'log'>,
   redis: RedisHandle,
   queues: WebhookQueues,
@@ -49,7 +49,7 @@ export function removeUnusedWebhookQueues(
   let isFirst = true;
   return startBackgroundLoop({ name: 'webhook queues', log, everyMs: HOUR_MS }, async (signal) => {
     const names = config.webhooks.map(({ name }) => name);
-    await unlessAborted(registerWebhooks(redis, names), signal);
+    await unlessAborted(markWebhooksAsConfigured(redis, names), signal);
     // Skip the first round: after a day-long outage, other replicas may not have registered their webhooks
     // yet.
     if (!isFirst) {
@@ -62,7 +62,7 @@ export function removeUnusedWebhookQueues(
   });
 }
 
-export async function registerWebhooks(
+export async function markWebhooksAsConfigured(
   { client, prefix }: RedisHandle,
   names: readonly string[],
   at = Date.now(),
@@ -76,7 +76,7 @@ export async function removeUnregisteredQueues(
   { client, prefix }: RedisHandle,
   queues: Pick<WebhookQueues, 'of'>,
 ): Promise<string[]> {
-  const cutoffMs = Date.now() - FORGOTTEN_AFTER_MS;
+  const cutoffMs = Date.now() - UNUSED_QUEUE_GRACE_MS;
   const expiredWebhooks = await orRedisError(client.zrangebyscore(keys.webhooks(prefix), '-inf', cutoffMs));
   for (const name of expiredWebhooks) {
     await orRedisError(queues.of(name).obliterate({ force: true }));

@@ -22,7 +22,7 @@ import {
   type Background,
   type Boot,
   startBackgroundLoop,
-  findChannelSettings,
+  requireChannelSettings,
   type WebhookConfig,
   type FileNames,
 } from '@etcd-kloset/platform';
@@ -30,7 +30,7 @@ import { Channel, isReportedAsProblem } from '@etcd-kloset/notify';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { type Job, type Worker } from 'bullmq';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
-import { reportEvent } from '../problems/reported-problems.ts';
+import { saveFailureEventAsProblem } from '../problems/reported-problems.ts';
 import { type Queues, startWorker } from '../queues/queues.ts';
 import { type WebhookQueues } from '../queues/webhook-queues.ts';
 import { DeliveryLog } from '../problems/delivery-log.ts';
@@ -153,7 +153,7 @@ function createDeliveryProcessor(
     const webhook = config.webhooks.find((each) => each.name === name);
     if (webhook === undefined) throw webhookRemovedError(name);
     if (isFailing && isExpiredBeforeFirstAttempt(job)) throw expiredError(webhook);
-    const channel = new Channel(findChannelSettings(config, name));
+    const channel = new Channel(requireChannelSettings(config, name));
     try {
       await deliveries.runAndRecord(name, () => channel.sendEvent(job.data.event, signal), signal);
       isFailing = false;
@@ -224,7 +224,7 @@ export function forwardToWebhooks(
       async handler(event) {
         // A failure for one webhook must not keep the event from the others.
         const forwardResults = await Promise.allSettled([
-          reportEvent(redis, event),
+          saveFailureEventAsProblem(redis, event),
           ...config.webhooks.map(async (webhook) => {
             if (
               !wantsEvent(webhook, event) ||

@@ -11,7 +11,7 @@ import {
   type Boot,
   type Principal,
   type WebhookConfig,
-  findChannelSettings,
+  requireChannelSettings,
   readWebhookSecrets,
   redactWebhookUrl,
 } from '@etcd-kloset/platform';
@@ -54,24 +54,28 @@ export class WebhooksService {
     const items = await this.redisMonitor.runIfAvailable(() =>
       Promise.all(
         page.items.map((webhook) =>
-          describeWebhook(this.redis, this.queues, webhook, this.#countUndelivered(webhook)),
+          describeWebhook(this.redis, this.queues, webhook, this.#countUndeliveredIncidents(webhook)),
         ),
       ),
     );
     return { ...page, items };
   }
 
-  #countUndelivered({ name }: WebhookConfig): number {
+  #countUndeliveredIncidents({ name }: WebhookConfig): number {
     const state = ProblemMonitor.of(this.boot).state.current;
     if (state?.list === undefined) return 0;
     const labels = new Map(
       this.clusterAccess.listLastKnown().map((cluster) => [cluster.name, cluster.labels]),
     );
-    return countUndelivered({ list: state.list, labels }, findChannelSettings(this.boot.config, name), state);
+    return countUndelivered(
+      { list: state.list, labels },
+      requireChannelSettings(this.boot.config, name),
+      state,
+    );
   }
 
   async sendTest(caller: Principal, webhook: string): Promise<WebhookTestView> {
-    const channel = new Channel(findChannelSettings(this.boot.config, webhook));
+    const channel = new Channel(requireChannelSettings(this.boot.config, webhook));
     try {
       await new DeliveryLog(this.redis).runAndRecord(webhook, () => channel.sendTest(caller.name));
       return { delivered: true };

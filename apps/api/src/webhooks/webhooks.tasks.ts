@@ -7,7 +7,7 @@ import { FILE_NAMES } from '../http/secret-paths-token.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { DeliveryLog } from '../problems/delivery-log.ts';
-import { removeUnusedWebhookQueues } from './queue-upkeep.ts';
+import { startWebhookQueueCleanup } from './queue-upkeep.ts';
 import { forwardToWebhooks, openWebhookWorkers } from './webhook-workers.ts';
 
 /** Delivers events to webhooks. */
@@ -24,7 +24,7 @@ export class WebhookTasks extends BackgroundService {
     const workers = openWebhookWorkers(boot, boot.redis, queues.webhooks);
     return [
       workers,
-      removeUnusedWebhookQueues(boot, boot.redis, this.backgroundQueues.webhooks),
+      startWebhookQueueCleanup(boot, boot.redis, this.backgroundQueues.webhooks),
       forwardToWebhooks(boot, queues, workers, this.clusterAccess, this.fileNames),
       boot.metrics.webhookFailing.observe(() =>
         Promise.all(boot.config.webhooks.map(({ name }) => this.#readFailingGauge(name))),

@@ -20,7 +20,7 @@ import { newStore } from '@etcd-kloset/kloset/testing';
 import { buildEncryptionTarget } from '@etcd-kloset/backup';
 import { crc32c, WorkerThreads, buildStagingAad, deriveStagingKey } from '@etcd-kloset/snapshot-io';
 import {
-  configurationFrom,
+  buildConfigurationFromObject,
   createLogger,
   createStorePool,
   startTelemetry,
@@ -82,7 +82,7 @@ export class ChunkWorkerFixture {
     const { bundle, ring: owner } = await newStore(storage);
     await storage.close();
     await writeCredentialFile(writerKeyFile, issueWriterCredential(bundle));
-    const { stores } = configurationFrom({ stores: { main: { url, writerKeyFile } } });
+    const { stores } = buildConfigurationFromObject({ stores: { main: { url, writerKeyFile } } });
     const server = await RedisServer.start(program);
     return new ChunkWorkerFixture({
       folder,

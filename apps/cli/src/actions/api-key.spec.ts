@@ -1,6 +1,10 @@
 import { Writable } from 'node:stream';
 import { parse } from 'yaml';
-import { createApiKeyAuthenticator, configurationFrom, type ConfigurationInput } from '@etcd-kloset/platform';
+import {
+  createApiKeyAuthenticator,
+  buildConfigurationFromObject,
+  type ConfigurationInput,
+} from '@etcd-kloset/platform';
 import { runCommandLine } from '../run.ts';
 
 async function output(...words: string[]): Promise<string> {
@@ -44,7 +48,9 @@ describe('api-key', () => {
     const key = /\bek_ci_[\w-]{43}\b/.exec(text)?.[0];
     const entry = parse(text.slice(text.indexOf('api:'))) as ConfigurationInput;
     expect(text.slice(text.indexOf('api:'))).not.toContain(key);
-    expect(createApiKeyAuthenticator(configurationFrom(entry).api.keys).authenticate(key!)).toEqual({
+    expect(
+      createApiKeyAuthenticator(buildConfigurationFromObject(entry).api.keys).authenticate(key!),
+    ).toEqual({
       name: 'ci',
       role: 'operator',
       clusters: { team: 'a: "b"', 'x/y': '' },
@@ -55,7 +61,7 @@ describe('api-key', () => {
     const words = ['--name', 'a', '--role', 'admin', '--label', 'team=a', '--secrets-folder', 'teams/a'];
     const text = await output(...words);
     const entry = parse(text.slice(text.indexOf('api:'))) as ConfigurationInput;
-    expect(configurationFrom(entry).api.keys[0]?.secretsFolder).toBe('teams/a');
+    expect(buildConfigurationFromObject(entry).api.keys[0]?.secretsFolder).toBe('teams/a');
     for (const folder of ['../a', String.raw`teams\a`])
       await expect(output(...words.slice(0, -1), folder)).rejects.toThrow();
   });
@@ -64,7 +70,7 @@ describe('api-key', () => {
     const words = ['--key-prefix', '/registry/configmaps/shop/', '--key-prefix', 'a: "b"', '--show-secrets'];
     const text = await output('--name', 'shop', '--role', 'reader', ...words);
     const entry = parse(text.slice(text.indexOf('api:'))) as ConfigurationInput;
-    expect(configurationFrom(entry).api.keys[0]).toMatchObject({
+    expect(buildConfigurationFromObject(entry).api.keys[0]).toMatchObject({
       keyPrefixes: ['/registry/configmaps/shop/', 'a: "b"'],
       showSecrets: true,
     });
@@ -76,7 +82,7 @@ describe('api-key', () => {
     for (const roles of [['operator', '--role', 'reader'], ['operator,reader,operator']]) {
       const text = await output('--name', 'on-call', '--show-secrets', '--role', ...roles);
       const entry = parse(text.slice(text.indexOf('api:'))) as ConfigurationInput;
-      expect(configurationFrom(entry).api.keys[0]).toMatchObject({
+      expect(buildConfigurationFromObject(entry).api.keys[0]).toMatchObject({
         role: ['operator', 'reader'],
         showSecrets: true,
       });

@@ -4,7 +4,7 @@ import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type ExitCode } from '../commands/command.ts';
 import { toSnapshotDocument } from '../output/snapshot-json.ts';
 import { type Report } from '../output/report.ts';
-import { formatStoredSnapshot, formatSnapshotTitle } from '../output/snapshot-text.ts';
+import { formatBackupOrImportResult, formatSnapshotTitle } from '../output/snapshot-text.ts';
 import { UsageError } from '../usage-error.ts';
 
 /** Records how long each stage took, in milliseconds. The stages overlap. */
@@ -37,7 +37,7 @@ export function reportBackupResult(
   noteKubernetesEncryption(summary, report);
   report.answer(
     { ...toSnapshotDocument(summary), stages },
-    () => formatStoredSnapshot(summary),
+    () => formatBackupOrImportResult(summary),
     () => formatSnapshotTitle(summary),
   );
   if (summary.proof === 'mismatch') {

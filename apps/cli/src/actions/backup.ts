@@ -8,7 +8,7 @@ import { type followOptions } from '../commands/follow.ts';
 import { delayOptimizingCompiler } from '../gc-tuning.ts';
 import { requireClusterName } from '../store/cluster-name.ts';
 import { etcdConnection } from '../store/etcd-connection.ts';
-import { withOpeningStore } from '../store/with-store.ts';
+import { withStorePromiseForBackup } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import {
   collectLabels,
@@ -30,25 +30,25 @@ export const backup: Action<typeof backupOptions> = async (invocation) => {
     );
   }
   delayOptimizingCompiler();
-  const clock = createStageTimer();
+  const stageTimer = createStageTimer();
   const connection = await etcdConnection(invocation);
   const gaps: ChangeLogGap[] = [];
-  const summary = await takeSnapshot(invocation, connection, clock, {
+  const summary = await takeSnapshot(invocation, connection, stageTimer, {
     isNewCluster: options.newCluster,
     fullEveryMs: options.fullEvery,
     verifyChangeLog: options.verifyChangeLog,
     onGap: (gap) => gaps.push(gap),
   }).catch(async (error: unknown) => {
-    throw (await explainMissingEtcd(error, options)) ?? error;
+    throw (await findSqliteDatastoreError(error, options)) ?? error;
   });
   const isProofRequired = options.requireProof === true;
-  const exitCode = reportBackupResult(summary, report, clock, { isProofRequired });
+  const exitCode = reportBackupResult(summary, report, stageTimer, { isProofRequired });
   if (isProofRequired && exitCode === 0) requireProof(summary);
   return gaps.length > 0 ? 3 : exitCode;
 };
 
 /** k3s uses SQLite by default. On such a host, that fact helps more than the error of the connection to etcd. */
-async function explainMissingEtcd(
+async function findSqliteDatastoreError(
   error: unknown,
   { attachPreset, attachRoot = '/' }: Invocation<typeof backupOptions>['options'],
 ): Promise<Error | undefined> {
@@ -69,7 +69,7 @@ export async function takeSnapshot(
   const { options, report, signal } = invocation;
   const labels = collectLabels(options.label);
   requirePresetForAttachRoot(options);
-  return withOpeningStore(invocation, async (store, ring) =>
+  return withStorePromiseForBackup(invocation, async (store, ring) =>
     backupCluster({
       store,
       ring,

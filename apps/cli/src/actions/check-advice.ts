@@ -21,12 +21,12 @@ const HAS_OWN_ADVICE: ReadonlySet<string> = new Set([
  * Returns the steps to repair a damaged store, the most urgent first. A new backup comes before repairing old
  * snapshots, because the cluster still has the data.
  *
- * @param isNoted whether the check recorded the damage in the store, which needs a key
+ * @param isDamageRecorded whether the check recorded the damage in the store, which needs a key
  */
 export function listRepairSteps(
   { problems, noted }: Pick<CheckResult, 'problems' | 'noted'>,
   store: string,
-  isNoted: boolean,
+  isDamageRecorded: boolean,
 ): string[] {
   // A corrupt backup copy of the key files needs no action: a new one is written within a week.
   const generalProblems = problems.filter(
@@ -50,9 +50,10 @@ export function listRepairSteps(
   const damagedSnapshots = new Set(snapshotProblems.flatMap(({ neededBy }) => neededBy));
   if (snapshotProblems.some(({ kind }) => STORED_AGAIN.has(kind))) {
     // Backups reuse any object of the right size unless it has been recorded as corrupt.
-    const isUnknown =
-      !isNoted && snapshotProblems.some(({ problem }) => problem !== 'missing' && problem !== 'wrong-size');
-    if (isUnknown && noted.length === 0) {
+    const hasUnrecordedCorruption =
+      !isDamageRecorded &&
+      snapshotProblems.some(({ problem }) => problem !== 'missing' && problem !== 'wrong-size');
+    if (hasUnrecordedCorruption && noted.length === 0) {
       steps.push(
         `Record the damage, or the next backup will reuse the corrupt objects: ${buildCommandForStore('check', store)} --key-file FILE`,
       );
@@ -64,7 +65,7 @@ export function listRepairSteps(
   if (snapshotProblems.some(({ kind }) => kind !== 'key')) {
     const subject =
       damagedSnapshots.size === 0 ? 'the damage' : plural(damagedSnapshots.size, 'older snapshot');
-    const keylessCheckNote = isNoted
+    const keylessCheckNote = isDamageRecorded
       ? ''
       : ' If you have already repaired the store, run the check with a key. Without one, it also reports the losses that `repair` has already recorded.';
     steps.push(

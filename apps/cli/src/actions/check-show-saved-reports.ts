@@ -5,7 +5,7 @@ import {
   listClusters,
   openStore,
   readCheckReport,
-  requireCluster,
+  requireKnownClusterName,
 } from '@etcd-kloset/kloset';
 import { type checkOptions } from '../commands/check.ts';
 import { type ExitCode, type Invocation } from '../commands/command.ts';
@@ -38,7 +38,7 @@ export async function showLastChecks(invocation: Invocation<typeof checkOptions>
     async (storage) => {
       const store = await openStore(storage, { onRecovered: () => undefined });
       const ring = await openGivenKey(store, 'read', { ...invocation, given: options });
-      await requireCluster(store, ring, options.cluster);
+      await requireKnownClusterName(store, ring, options.cluster);
       const requestedCluster = options.cluster?.normalize('NFC');
       const clusterReports: Reports[] = [];
       for (const { cluster, name } of await listClusters(store, ring)) {
@@ -64,7 +64,7 @@ export async function showLastChecks(invocation: Invocation<typeof checkOptions>
     {
       clusters: clusters.map(({ cluster, reports }) => ({
         cluster,
-        reports: reports.map(checkReportDocument),
+        reports: reports.map(toCheckReportDocument),
       })),
     },
     () => formatCheckReports(clusters),
@@ -72,7 +72,7 @@ export async function showLastChecks(invocation: Invocation<typeof checkOptions>
   return clusters.some(({ reports }) => reports[0]?.sound === false) ? 1 : 0;
 }
 
-function checkReportDocument({ id, time, sound, problems, found, ...report }: CheckReport) {
+function toCheckReportDocument({ id, time, sound, problems, found, ...report }: CheckReport) {
   const { snapshots, incomplete, read, frozen, rows, allReadSince } = report;
   return {
     report: id,

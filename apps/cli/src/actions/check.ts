@@ -100,7 +100,7 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
   report.answer(
     {
       readData,
-      ...checkDocument(result, names),
+      ...toCheckDocument(result, names),
       sound: isIntact,
       changeLog,
       locks,
@@ -151,10 +151,10 @@ function requireCompatibleOptions({ options }: CheckInvocation): void {
  * of it survives.
  */
 function describeImpact({ problems }: CheckResult): string {
-  const isLost = problems.some(
+  const hasUnrestorableData = problems.some(
     ({ problem }) => !['overwritten', 'deleted', 'copied', 'endangered'].includes(problem),
   );
-  return isLost
+  return hasUnrestorableData
     ? 'the list above shows what cannot be restored'
     : 'everything can still be restored while the older versions and copies exist; see above for the fix';
 }
@@ -240,7 +240,7 @@ async function readClusterNames(storage: Storage, ring: KeyRing, report: Report)
   }
 }
 
-function checkDocument(result: CheckResult, names: ClusterNames) {
+function toCheckDocument(result: CheckResult, names: ClusterNames) {
   const { sound, problems, warnings, objects, bytes, clusters, snapshots, orphans, frozen, noted, putBack } =
     result;
   const { listed, incomplete, gaps, rulesKnown } = result;
@@ -302,7 +302,7 @@ function formatCheckResult(
     ...problems.flatMap(({ object, problem, message, neededBy, cluster }) => [
       `${formatProblemLabel(problem)}: ${object}${formatClusterSuffix(cluster, names)}`,
       `  ${stripObjectName(message, object)}`,
-      ...(problem === 'endangered' ? [] : [`  ${describeNeed(object, neededBy)}`]),
+      ...(problem === 'endangered' ? [] : [`  ${describeWhatNeedsObject(object, neededBy)}`]),
     ]),
     `checked ${checkScope}: ${plural(objects, 'object')}, ${formatBytes(bytes)}, ${plural(snapshots, 'snapshot')} of ${plural(clusters, 'cluster')}`,
     ...(listed.objects === 0
@@ -344,7 +344,7 @@ function formatCheckResult(
   ].join('\n');
 }
 
-function describeNeed(object: string, neededBy: readonly string[]): string {
+function describeWhatNeedsObject(object: string, neededBy: readonly string[]): string {
   if (neededBy.length > 0) return `needed by ${neededBy.join(', ')}`;
   const { kind, id } = parseObjectName(object);
   if (kind !== 'followed') return 'no snapshot needs it';

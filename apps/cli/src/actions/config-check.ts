@@ -1,6 +1,6 @@
 import path from 'node:path';
 import {
-  findScheduleWarning,
+  findScheduleMissesRpoWarning,
   loadConfiguration,
   findLookAlikeNames,
   PlatformError,
@@ -42,7 +42,7 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
   for (const [name] of findLookAlikeNames(Object.keys(config.clusters)))
     report.warn(`two clusters have names that look like ${name} but use different characters`);
   for (const cluster of Object.values(config.clusters)) {
-    const warning = findScheduleWarning(cluster);
+    const warning = findScheduleMissesRpoWarning(cluster);
     if (warning !== undefined) report.warn(`${cluster.name}: ${warning}`);
   }
   const dependencyResults =
@@ -67,9 +67,10 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
         plural(api.keys.length, 'API key'),
         plural(webhooks.length, 'webhook'),
       ];
-      return [`${file} is valid: ${counts.join(', ')}`, ...dependencyResults.map(formatConnection)].join(
-        '\n',
-      );
+      return [
+        `${file} is valid: ${counts.join(', ')}`,
+        ...dependencyResults.map(formatConnectionTestResult),
+      ].join('\n');
     },
   );
   return failedDependencies.length === 0 ? 0 : 1;
@@ -94,7 +95,7 @@ function toConnectionDocument({ kind, name, error }: DependencyResult) {
   };
 }
 
-function formatConnection({ kind, name, error }: DependencyResult): string {
+function formatConnectionTestResult({ kind, name, error }: DependencyResult): string {
   const subject = name === undefined ? kind : `${kind} ${name}`;
   if (error === undefined) return `ok      ${subject}`;
   const { message, advice } = errorDocument(error);

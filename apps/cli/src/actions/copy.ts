@@ -15,7 +15,7 @@ import { chooseSnapshots, type ClusterSnapshots, sortLatestLast } from '../copy/
 import { type CopyOutcome, toOutcomeDocument, type SnapshotOutcome } from '../copy/copy-outcome.ts';
 import { copyWithReencryption } from '../copy/copy-reencrypted.ts';
 import { type ClusterChunks, copyWithSameKeys, type CopyWork } from '../copy/copy-same-keys.ts';
-import { openCopyKeys, withSourceAndDestination } from '../copy/open-stores.ts';
+import { openSourceAndDestinationKeys, withSourceAndDestination } from '../copy/open-stores.ts';
 import { formatBytes, plural } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
@@ -27,8 +27,10 @@ export const copy: Action<typeof copyOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const dryRun = options.dryRun === true;
   const copyResult = await withSourceAndDestination(invocation, async (source, target) => {
-    const isSame = haveSameKeys(source, target);
-    const rings = isSame ? undefined : await openCopyKeys(source, target, invocation);
+    const storesShareKeys = haveSameKeys(source, target);
+    const rings = storesShareKeys
+      ? undefined
+      : await openSourceAndDestinationKeys(source, target, invocation);
     const ring = rings?.from ?? (await openOptionalKey(source, invocation));
     const work: CopyWork = {
       from: source,
@@ -131,7 +133,7 @@ function formatCopyResult(outcome: CopyOutcome, to: string): string {
       ? ''
       : `: ${plural(objects, 'object')}, ${formatBytes(bytes)}`;
   const detail = keys === 'same' ? amount : ', re-encrypted';
-  const [missingSnapshots, presentCount, copiedSnapshots, failedSnapshots] = [
+  const [missingSnapshots, presentCount, copiedCount, failedCount] = [
     filterByState('missing'),
     filterByState('present').length,
     filterByState('copied').length,
@@ -144,11 +146,11 @@ function formatCopyResult(outcome: CopyOutcome, to: string): string {
           `would copy ${plural(missingSnapshots.length, 'snapshot')} to ${to}${amount}`,
         ]
       : []),
-    ...(copiedSnapshots > 0 ? [`copied ${plural(copiedSnapshots, 'snapshot')} to ${to}${detail}`] : []),
+    ...(copiedCount > 0 ? [`copied ${plural(copiedCount, 'snapshot')} to ${to}${detail}`] : []),
     ...(followed > 0 ? [`change log: ${plural(followed, 'new object')}`] : []),
     ...(presentCount > 0 ? [`${plural(presentCount, 'snapshot')} already in the destination`] : []),
     ...(snapshots.length === 0 ? ['no snapshot matches: nothing was copied'] : []),
-    ...(failedSnapshots > 0 ? [`${plural(failedSnapshots, 'snapshot')} could NOT be copied: see above`] : []),
+    ...(failedCount > 0 ? [`${plural(failedCount, 'snapshot')} could NOT be copied: see above`] : []),
     ...(changeLogIncomplete
       ? ['part of the change log could NOT be copied: see above, and run `etcd-kloset check` on the source']
       : []),

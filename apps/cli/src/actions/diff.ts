@@ -16,8 +16,8 @@ import { type Action, type ExitCode, type Invocation } from '../commands/command
 import { type diffOptions } from '../commands/diff.ts';
 import {
   diffValueLines,
-  formatKind,
-  formatKeyName,
+  formatResourceWithGroup,
+  formatAsKubectlNameOrKey,
   diffLineStyle,
   toValueDocument,
 } from '../output/value-diff.ts';
@@ -38,7 +38,7 @@ export const diff: Action<typeof diffOptions> = async (invocation) => {
   ];
   return withDiffSides(invocation, [firstReference, secondReference], async (sides) => {
     const [beforeSide, afterSide] = sides as [OpenedSide, OpenedSide];
-    const opener = await loadValueDecryptor(
+    const decryptor = await loadValueDecryptor(
       sides.flatMap(({ snapshot }) => snapshot ?? []),
       invocation.options.encryptionConfig,
       invocation.signal,
@@ -69,7 +69,7 @@ export const diff: Action<typeof diffOptions> = async (invocation) => {
       async () => listChunksForEntries((await listChangedEntries()).before),
       () =>
         afterSide.reading(listAfterSideChunks, () =>
-          printDifferences(invocation, beforeSide, afterSide, { ...range, opener }),
+          printDifferences(invocation, beforeSide, afterSide, { ...range, opener: decryptor }),
         ),
     );
   });
@@ -100,7 +100,7 @@ async function printDifferences(
       tally.add(change);
       if (isSummary) continue;
       if (report.json)
-        outputBuffer.add(`${isFirst ? '' : ',\n'}${toJson(changeDocument(change, showSecrets))}`);
+        outputBuffer.add(`${isFirst ? '' : ',\n'}${toJson(toChangeDocument(change, showSecrets))}`);
       else
         outputBuffer.add(
           `\n${[formatChangeTitle(change), ...formatChangeLines(change, { withNoise: includeNoise, showSecrets })].join('\n')}\n`,
@@ -115,7 +115,7 @@ async function printDifferences(
     } else {
       report.note(`nothing differs between ${sides.map(formatSide).join(' and ')}`);
     }
-    if (omittedCounts.key + omittedCounts.object > 0) report.note(formatOmitted(omittedCounts));
+    if (omittedCounts.key + omittedCounts.object > 0) report.note(formatOmittedNoiseNote(omittedCounts));
     return tally.count === 0 ? 0 : 1;
   } finally {
     outputBuffer.close();
@@ -136,7 +136,7 @@ function* streamTextResult(
   isSummary: boolean,
 ): Generator<string> {
   yield `before  ${formatSide(sides[0])}\nafter   ${formatSide(sides[1])}\n\n`;
-  if (isAfterRestore(sides) && tally.lookAfter.length > 0) {
+  if (isLikelyReviewingRestore(sides) && tally.lookAfter.length > 0) {
     yield 'After a restore, check these objects first. They represent resources outside etcd, which a restore does not affect:\n';
     yield `${tally.lookAfter.map((line) => `  ${line}`).join('\n')}\n\n`;
   }
@@ -156,11 +156,11 @@ function formatSide({ view, snapshot }: OpenedSide): string {
  * Guesses whether the user is reviewing a restore. Two snapshots of a running cluster differ in nodes and
  * volumes every day, so they get no warning.
  */
-function isAfterRestore(sides: readonly OpenedSide[]): boolean {
+function isLikelyReviewingRestore(sides: readonly OpenedSide[]): boolean {
   return sides.some(({ is }) => is !== 'snapshot');
 }
 
-function formatOmitted({ key, object }: { readonly key: number; readonly object: number }): string {
+function formatOmittedNoiseNote({ key, object }: { readonly key: number; readonly object: number }): string {
   const parts = [
     ...(key === 0 ? [] : [`${plural(key, 'event or lease', 'events and leases')}, which were not compared`]),
     ...(object === 0
@@ -262,11 +262,11 @@ function groupForChange({ place, key }: Change): Pick<Group, 'kind' | 'namespace
     const slash = key.indexOf('/', 1);
     return { kind: slash < 0 ? 'other keys' : formatKey(key.slice(0, slash + 1)), namespace: null };
   }
-  return { kind: formatKind(place), namespace: place.namespace ?? null };
+  return { kind: formatResourceWithGroup(place), namespace: place.namespace ?? null };
 }
 
 function formatChangeTitle({ change, place, key }: Change): string {
-  return `${change} ${formatKeyName(key, place)}`;
+  return `${change} ${formatAsKubectlNameOrKey(key, place)}`;
 }
 
 function formatChangeLines(
@@ -298,7 +298,7 @@ function toSummaryDocument(
 }
 
 /** One difference in the `--json` result. @json .differences[] */
-function changeDocument({ change, key, place, before, after, lookAfter }: Change, showSecrets: boolean) {
+function toChangeDocument({ change, key, place, before, after, lookAfter }: Change, showSecrets: boolean) {
   const { group = null, resource = null, namespace = null, name = null } = place ?? {};
   return {
     change,

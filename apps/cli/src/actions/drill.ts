@@ -1,7 +1,7 @@
 import { isKlosetError } from '@etcd-kloset/errors';
 import { listClusters, type KeyRing, type Store } from '@etcd-kloset/kloset';
 import { drillSnapshot, findDrillTools, type DrillResult } from '@etcd-kloset/drill';
-import { requireUnambiguousName } from '@etcd-kloset/restore';
+import { requireUnambiguousLatest } from '@etcd-kloset/restore';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type drillOptions } from '../commands/drill.ts';
 import { errorDocument } from '../output/failure.ts';
@@ -42,7 +42,7 @@ export const drill: Action<typeof drillOptions> = async (invocation) => {
         // A real recovery would refuse an ambiguous `latest`, so the drill does too. An unreadable record is
         // left for the drill to report.
         if (reference === 'latest' && content !== undefined)
-          await requireUnambiguousName({ cluster, ...content });
+          await requireUnambiguousLatest({ cluster, ...content });
         report.note(`drill of ${id}${name === undefined ? '' : ` of ${name}`}`);
         const result = await drillSnapshot(cluster, id, {
           tools,
@@ -129,8 +129,8 @@ function formatVerification({ confirmedBy, proof, proofReason }: DrillOutcome): 
   }
 }
 
-function formatDrill(drilled: DrillOutcome): string {
-  const { cluster, snapshot, passed, failure, revision, keys, recoveryMs, stages = {} } = drilled;
+function formatDrill(outcome: DrillOutcome): string {
+  const { cluster, snapshot, passed, failure, revision, keys, recoveryMs, stages = {} } = outcome;
   const snapshotSuffix = snapshot === undefined ? '' : ` with ${snapshot}`;
   const { message, advice } = failure === undefined ? {} : errorDocument(failure);
   const formatStageDuration = (name: keyof typeof stages): string => formatDuration(stages[name] ?? 0);
@@ -146,7 +146,7 @@ function formatDrill(drilled: DrillOutcome): string {
         'data',
         keys === undefined
           ? undefined
-          : `${formatCount(keys)} keys at revision ${formatCount(revision!)}` + formatVerification(drilled),
+          : `${formatCount(keys)} keys at revision ${formatCount(revision!)}` + formatVerification(outcome),
       ],
       [
         'recovery',

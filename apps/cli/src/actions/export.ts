@@ -51,18 +51,18 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
     const allEntries = await listEntriesWithPrefix(view, range.prefix, signal);
     const entries = allEntries.filter(({ latin1 }) => isInKeyRange(range, latin1));
     if (entries.length === 0) throw new CliError('export.nothing', `no key in ${view.title} matches`);
-    const opener = await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
+    const decryptor = await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
     const remarks = new Map<string, string[]>();
     const manifests: Pick<ExportedFile, 'path' | 'remarks'>[] = [];
     const result = await readWithThaw(
       () => listChunksForEntries(entries),
       async () => {
         const types = await readApiServicesAndCrds(view, entries);
-        const { all: areAll, recreate } = options;
+        const { all: includesOwnedObjects, recreate } = options;
         return exportObjects(
           view,
           entries,
-          { opener, all: areAll, types, recreate, signal },
+          { opener: decryptor, all: includesOwnedObjects, types, recreate, signal },
           async (file) => {
             await writeExportedFile(folder, file);
             if (file.path.endsWith('.yaml')) manifests.push({ path: file.path, remarks: file.remarks });
@@ -79,13 +79,13 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
     if (result.unknownFields.length > 0) {
       report.warn(`unknown fields were omitted from the files: ${result.unknownFields.join(', ')}`);
     }
-    const madeAgain = [...result.madeAgain].sort(([a], [b]) => (a < b ? -1 : 1));
+    const omittedCountsByKind = [...result.madeAgain].sort(([a], [b]) => (a < b ? -1 : 1));
     report.answer(
       {
         snapshot: snapshot.summary.id,
         folder,
         files: result.files,
-        madeAgain: Object.fromEntries(madeAgain),
+        madeAgain: Object.fromEntries(omittedCountsByKind),
         raw: result.raw.map(({ key, why }) => ({ key, why })),
         unknownFields: result.unknownFields,
         remarks: Object.fromEntries([...remarks].map(([remark, files]) => [remark, files.length])),
@@ -94,10 +94,10 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
       () =>
         [
           `${plural(result.files, 'file')} in ${folder}`,
-          ...(madeAgain.length === 0
+          ...(omittedCountsByKind.length === 0
             ? []
             : [
-                `omitted because controllers recreate them: ${madeAgain.map(([kind, count]) => `${count} ${kind}`).join(', ')}. --all includes them.`,
+                `omitted because controllers recreate them: ${omittedCountsByKind.map(([kind, count]) => `${count} ${kind}`).join(', ')}. --all includes them.`,
               ]),
           ...[...remarks].map(([remark, files]) => `${formatFileList(files)}: ${remark}`),
           ...(manifests.length === 0
@@ -129,11 +129,11 @@ const PARTIAL_SUCCESS: ExitCode = 5;
 
 function formatDeletionWarning(
   namespace: string,
-  { revision: now }: KeyView,
+  { revision: viewedRevision }: KeyView,
   { revision, objects, isOfNamespace }: BeforeDeletion,
 ): string {
   return isOfNamespace
-    ? `namespace ${namespace} was being deleted at revision ${now}, so some objects may be missing: --revision ${revision} has all of them`
+    ? `namespace ${namespace} was being deleted at revision ${viewedRevision}, so some objects may be missing: --revision ${revision} has all of them`
     : `${plural(objects, 'object')} of namespace ${namespace} ${objects === 1 ? 'was' : 'were'} deleted since revision ${revision}: --revision ${revision} has ${objects === 1 ? 'it' : 'them'}`;
 }
 
@@ -153,10 +153,11 @@ function rethrowAsNothingToExport(error: unknown): never {
 
 /** Formats one warning per reason, because one missing encryption key affects many values. */
 function formatUndecodedWarnings(raw: ExportResult['raw']): string[] {
-  return [...Map.groupBy(raw, ({ why }) => why)].map(([reason, skippedKeys]) => {
-    const [{ key, error }] = skippedKeys as [(typeof skippedKeys)[number]];
-    const remainderText = skippedKeys.length === 1 ? '' : ` and ${formatCount(skippedKeys.length - 1)} more`;
-    return `${key}${remainderText} ${skippedKeys.length === 1 ? 'was' : 'were'} written undecoded: ${reason}${error === undefined ? '' : `\n${formatDecryptionAdvice(error)}`}`;
+  return [...Map.groupBy(raw, ({ why }) => why)].map(([reason, undecodedKeys]) => {
+    const [{ key, error }] = undecodedKeys as [(typeof undecodedKeys)[number]];
+    const remainderText =
+      undecodedKeys.length === 1 ? '' : ` and ${formatCount(undecodedKeys.length - 1)} more`;
+    return `${key}${remainderText} ${undecodedKeys.length === 1 ? 'was' : 'were'} written undecoded: ${reason}${error === undefined ? '' : `\n${formatDecryptionAdvice(error)}`}`;
   });
 }
 

@@ -33,7 +33,7 @@ export const find: Action<typeof findOptions> = async (invocation) => {
     }
     let undecryptedCount = 0;
     if (options.values === true) {
-      const opener = await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
+      const decryptor = await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
       await readWithThaw(
         () => listChunksForEntries(entriesToSearch),
         () =>
@@ -41,7 +41,7 @@ export const find: Action<typeof findOptions> = async (invocation) => {
             const entry = entriesToSearch[at]!;
             let plaintext = value;
             try {
-              plaintext = opener.decrypt(entry.key, value);
+              plaintext = decryptor.decrypt(entry.key, value);
             } catch {
               undecryptedCount++;
             }

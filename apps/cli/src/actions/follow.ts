@@ -41,13 +41,13 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
   };
   let storeReport: Report = report;
   const backUp = async (backup: typeof invocation, fullEveryMs?: number): Promise<SnapshotSummary> => {
-    const clock = createStageTimer();
-    const summary = await takeSnapshot(backup, connection, clock, { fullEveryMs });
+    const stageTimer = createStageTimer();
+    const summary = await takeSnapshot(backup, connection, stageTimer, { fullEveryMs });
     const oneLineReport: Report = {
       ...report,
       answer: (_document, text, brief = text) => report.note(`${brief()} is stored`),
     };
-    reportBackupResult(summary, oneLineReport, clock);
+    reportBackupResult(summary, oneLineReport, stageTimer);
     return summary;
   };
   await followCluster({

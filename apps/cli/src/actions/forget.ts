@@ -1,7 +1,7 @@
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
   acceptSnapshotAnomalies,
-  deferMarkersIfFull,
+  withMarkersBufferedIfFull,
   findSnapshot,
   applyForgetPlan,
   forgetSnapshot,
@@ -10,7 +10,7 @@ import {
   type KeyRing,
   planForget,
   unforget,
-  requireCluster,
+  requireKnownClusterName,
   requireForgettable,
   validateRetentionRules,
   type RetentionRules,
@@ -47,10 +47,10 @@ export const forget: Action<typeof forgetOptions> = async (invocation) => {
     );
   }
   return withStore<ExitCode>(invocation, 'keep', async (openedStore, ring) => {
-    const store = options.prune === true ? deferMarkersIfFull(openedStore) : openedStore;
+    const store = options.prune === true ? withMarkersBufferedIfFull(openedStore) : openedStore;
     // Fails early with a writer key.
     ring.keeperKey(ring.epoch);
-    await requireCluster(store, ring, options.cluster);
+    await requireKnownClusterName(store, ring, options.cluster);
     return rules === undefined
       ? forgetById(invocation, store, ring)
       : forgetByRules(invocation, store, ring, rules);
@@ -88,34 +88,35 @@ async function forgetById(
   const foundSnapshots = [];
   for (const reference of references)
     foundSnapshots.push(await findSnapshot(store, ring, reference, options.cluster));
-  const isUndone = options.undo === true;
+  const isUndo = options.undo === true;
   // Several snapshots are validated first, so that all are forgotten or none. Forgetting a single one
   // validates it anyway.
-  const asksFirst = !isUndone && (options.dryRun === true || foundSnapshots.length > 1);
-  if (asksFirst) for (const { cluster, id } of foundSnapshots) await requireForgettable(cluster, id);
+  const shouldValidateFirst = !isUndo && (options.dryRun === true || foundSnapshots.length > 1);
+  if (shouldValidateFirst)
+    for (const { cluster, id } of foundSnapshots) await requireForgettable(cluster, id);
   for (const { cluster, id } of options.dryRun === true ? [] : foundSnapshots) {
-    await (isUndone ? unforget(cluster, id, { signal, onWait: report.note }) : forgetSnapshot(cluster, id));
+    await (isUndo ? unforget(cluster, id, { signal, onWait: report.note }) : forgetSnapshot(cluster, id));
   }
   const ids = foundSnapshots.map(({ id }) => id);
-  const pruneResult = isUndone ? undefined : await pruneIfRequested(options, store, ring, report);
+  const pruneResult = isUndo ? undefined : await pruneIfRequested(options, store, ring, report);
   // --json: with snapshot ids
   report.done(
     {
       dryRun: options.dryRun === true,
-      ...(isUndone ? { remembered: ids } : { forgotten: ids }),
+      ...(isUndo ? { remembered: ids } : { forgotten: ids }),
       prune: pruneResult?.document ?? null,
     },
     () =>
       [
-        `${formatForgetVerb(isUndone, options.dryRun === true)}: ${ids.join(', ')}`,
+        `${formatForgetVerb(isUndo, options.dryRun === true)}: ${ids.join(', ')}`,
         ...(pruneResult?.lines ?? []),
       ].join('\n'),
   );
   return pruneResult?.exitCode ?? 0;
 }
 
-function formatForgetVerb(isUndone: boolean, dryRun: boolean): string {
-  const outcomeText = isUndone ? 'no longer forgotten' : 'forgotten';
+function formatForgetVerb(isUndo: boolean, dryRun: boolean): string {
+  const outcomeText = isUndo ? 'no longer forgotten' : 'forgotten';
   return dryRun ? `nothing was changed; these would be ${outcomeText}` : outcomeText;
 }
 
@@ -130,16 +131,16 @@ async function forgetByRules(
   for (const cluster of await selectClusters(store, ring, options.cluster)) {
     const planClusterForget = (): Promise<ForgetPlan> =>
       planForget(cluster, { rules, every: options.backupInterval, labels, signal });
-    const initialPlans = await planClusterForget();
-    const isAccepted =
-      initialPlans.stopped !== undefined && options.accept === true && options.dryRun !== true;
-    if (isAccepted)
+    const initialPlan = await planClusterForget();
+    const shouldAcceptAnomalies =
+      initialPlan.stopped !== undefined && options.accept === true && options.dryRun !== true;
+    if (shouldAcceptAnomalies)
       await acceptSnapshotAnomalies(
         cluster,
-        { ...initialPlans.current!, every: options.backupInterval ?? initialPlans.current!.every },
+        { ...initialPlan.current!, every: options.backupInterval ?? initialPlan.current!.every },
         new Date(),
       );
-    plans.push(isAccepted ? await planClusterForget() : initialPlans);
+    plans.push(shouldAcceptAnomalies ? await planClusterForget() : initialPlan);
   }
   const isComplete = plans.every(
     ({ stopped, unreadable }) => stopped === undefined && unreadable.length === 0,
@@ -161,7 +162,7 @@ async function forgetByRules(
   report.answer(
     {
       dryRun: options.dryRun === true,
-      clusters: plans.map((plan) => forgetPlanDocument(plan, forgottenIdsByPlan.get(plan)!)),
+      clusters: plans.map((plan) => toForgetPlanDocument(plan, forgottenIdsByPlan.get(plan)!)),
       prune: pruneResult?.document ?? null,
     },
     () =>
@@ -199,7 +200,7 @@ function warnAboutPlan(plan: ForgetPlan, report: ForgetInvocation['report']): vo
   );
 }
 
-function forgetPlanDocument(plan: ForgetPlan, forgotten: readonly string[]) {
+function toForgetPlanDocument(plan: ForgetPlan, forgotten: readonly string[]) {
   const { stopped: anomaly, unreadable, decisions } = plan;
   return {
     cluster: getClusterName(plan),

@@ -45,8 +45,8 @@ export const get: Action<typeof getOptions> = async (invocation) => {
     const lookupResult = await readWithThaw(
       async () => listChunksForEntries(await listEntriesForNameLookup(view, options.namespace)),
       async () => {
-        const words = await expandKindAndNames(view, keys);
-        return Promise.all(words.map((key) => find(view, key, options.namespace)));
+        const keysOrObjectNames = await expandKindAndNames(view, keys);
+        return Promise.all(keysOrObjectNames.map((key) => find(view, key, options.namespace)));
       },
     );
     const entries = lookupResult.flat();
@@ -55,22 +55,22 @@ export const get: Action<typeof getOptions> = async (invocation) => {
       () => readValues(view, entries),
     );
     const types = options.manifest === true ? await readApiServicesAndCrds(view, entries) : undefined;
-    const isAsked = options.format !== undefined || options.manifest === true;
-    const opener =
+    const isDecodingRequested = options.format !== undefined || options.manifest === true;
+    const decryptor =
       format === undefined ? undefined : await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
     const foundValues = entries.map((entry, at): FoundValue => {
       const value = values[at]!;
       const type = readObjectType(value);
       const undecodedValue = { entry, value, object: undefined };
-      if (type === undefined && isAsked && !isDeleted(entry))
+      if (type === undefined && isDecodingRequested && !isDeleted(entry))
         report.warn(`${formatKey(entry.latin1)} is not a Kubernetes object, so its raw value is shown`);
-      if (opener === undefined || type === undefined) return undecodedValue;
+      if (decryptor === undefined || type === undefined) return undecodedValue;
       // Unless a format was requested, an encrypted value is shown raw instead of causing an error.
-      if (!isAsked && type === 'encrypted') return undecodedValue;
+      if (!isDecodingRequested && type === 'encrypted') return undecodedValue;
       return {
         entry,
         value,
-        object: decodeForDisplay(entry, decryptValue(opener, entry, value), types, invocation),
+        object: decodeForDisplay(entry, decryptValue(decryptor, entry, value), types, invocation),
       };
     });
     if (report.json) report.answer(foundValues.map(toValueDocument), () => '');

@@ -16,7 +16,7 @@ import {
   noteKubernetesEncryption,
 } from './backup-result.ts';
 import { toSnapshotDocument } from '../output/snapshot-json.ts';
-import { formatSnapshotTitle, formatStoredSnapshot } from '../output/snapshot-text.ts';
+import { formatSnapshotTitle, formatBackupOrImportResult } from '../output/snapshot-text.ts';
 
 type ImportInvocation = Invocation<typeof importOptions>;
 
@@ -36,7 +36,7 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
   requirePresetForAttachRoot(options);
   if (input === undefined && stats?.isDirectory() === true) return importFromFolder(file, invocation);
   const settings = buildCommonImportOptions(invocation);
-  const clock = createStageTimer();
+  const stageTimer = createStageTimer();
   const importResult = await withStore(invocation, 'backup', async (store, ring) =>
     importSnapshot({
       store,
@@ -45,7 +45,7 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
       file,
       input,
       time: options.time,
-      stageDone: clock.stageDone,
+      stageDone: stageTimer.stageDone,
       ...settings,
     }),
   );
@@ -57,12 +57,12 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
   report.answer(
     {
       ...toSnapshotDocument(summary),
-      stages: clock.stages,
+      stages: stageTimer.stages,
       timeFrom: madeAt.from,
       timeReason: madeAt.how,
       packing,
     },
-    () => formatStoredSnapshot(summary, madeAt.how),
+    () => formatBackupOrImportResult(summary, madeAt.how),
     () => formatSnapshotTitle(summary),
   );
   return 0;

@@ -1,4 +1,4 @@
-import { openStore, requireHarmlessRules, type Store } from '@etcd-kloset/kloset';
+import { openStore, requireNoFatalLifecycleRules, type Store } from '@etcd-kloset/kloset';
 import { createStoreWithCopiedKeys, type StoreLike } from '@etcd-kloset/replication';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type initOptions } from '../commands/init.ts';
@@ -7,8 +7,13 @@ import { plural } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { formatFields } from '../output/table.ts';
 import { createStoreForOwners, prepareEmptyLocation, RETRY_TIMEOUT_MS } from '../store/create-store.ts';
-import { buildStoreOpeningOptions, rememberStore, formatStoreIdAdvice } from '../store/store-identity.ts';
-import { type CreatedOwner, toOwnerDocument, type OwnerOptions, planOwners } from '../store/new-owners.ts';
+import { buildStoreOpeningOptions, addToKnownStores, formatStoreIdAdvice } from '../store/store-identity.ts';
+import {
+  type CreatedOwner,
+  toOwnerDocument,
+  type OwnerOptions,
+  parseAndValidateNewOwners,
+} from '../store/new-owners.ts';
 import {
   toServerCapabilitiesDocument,
   formatServerCapabilities,
@@ -22,7 +27,7 @@ export const init: Action<typeof initOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const url = resolveStoreUrl(invocation);
   if (options.copyKeysFrom !== undefined) return initWithCopiedKeys(url, options.copyKeysFrom, invocation);
-  const owners = await planOwners(
+  const owners = await parseAndValidateNewOwners(
     {
       ...selectOwnerOptions(invocation),
       classic: options.classic === true,
@@ -40,7 +45,7 @@ export const init: Action<typeof initOptions> = async (invocation) => {
     { report, signal, create: true, retryTimeoutMs: options.retryTimeout ?? RETRY_TIMEOUT_MS },
     async (storage) => {
       await prepareEmptyLocation(storage, report);
-      (await requireHarmlessRules(storage, signal)).forEach(report.warn);
+      (await requireNoFatalLifecycleRules(storage, signal)).forEach(report.warn);
       const locks = await testObjectLocks(storage, { report, signal, isNew: true });
       const { store, createdOwners } = await createStoreForOwners(storage, owners, invocation);
       report.done({ ...toNewStoreDocument(store, createdOwners), locks }, () =>
@@ -81,9 +86,9 @@ function selectOwnerOptions({
   sourceOf,
 }: Invocation<typeof initOptions>): Pick<OwnerOptions, 'recipient' | 'passphraseFiles' | 'generateIdentity'> {
   const names = ['recipient', 'passphraseFile', 'generateIdentity'] as const;
-  const isTyped = names.some((name) => sourceOf(name) === 'command line');
+  const hasOwnerOnCommandLine = names.some((name) => sourceOf(name) === 'command line');
   const selectOptionValues = (name: (typeof names)[number]): readonly string[] =>
-    isTyped && sourceOf(name) !== 'command line' ? [] : options[name];
+    hasOwnerOnCommandLine && sourceOf(name) !== 'command line' ? [] : options[name];
   return {
     recipient: selectOptionValues('recipient'),
     passphraseFiles: selectOptionValues('passphraseFile'),
@@ -91,18 +96,18 @@ function selectOwnerOptions({
   };
 }
 
-function toNewStoreDocument({ storage, id, created }: Store, initialized: readonly CreatedOwner[]) {
+function toNewStoreDocument({ storage, id, created }: Store, createdOwners: readonly CreatedOwner[]) {
   return {
     store: storage.url,
     id,
     created,
-    keyFiles: initialized.map(toOwnerDocument),
+    keyFiles: createdOwners.map(toOwnerDocument),
     server: toServerCapabilitiesDocument(storage),
-    postQuantum: initialized.every(({ postQuantum }) => postQuantum),
+    postQuantum: createdOwners.every(({ postQuantum }) => postQuantum),
   };
 }
 
-function formatNewStore(store: Store, initialized: readonly CreatedOwner[], locks: LocksDocument): string {
+function formatNewStore(store: Store, createdOwners: readonly CreatedOwner[], locks: LocksDocument): string {
   const { storage, id } = store;
   const server = toServerCapabilitiesDocument(storage);
   return [
@@ -111,14 +116,14 @@ function formatNewStore(store: Store, initialized: readonly CreatedOwner[], lock
       ['id', id],
       ...(server === null ? [] : [['server', formatServerCapabilities(server)] as [string, string]]),
       ...(locks === null ? [] : [['Object Lock', formatLocks(locks)] as [string, string]]),
-      ...initialized.map(({ label, kind, recipient }): [string, string] => [
+      ...createdOwners.map(({ label, kind, recipient }): [string, string] => [
         'owner',
         kind === 'passphrase' ? `${label} (a passphrase)` : `${label} (${shortenRecipient(recipient!)})`,
       ]),
     ]),
     '',
     'Keep these safe, and separate from the store. Without one of them, no backup can be restored:',
-    ...initialized.map((owner) => `  ${describeSecret(owner)}`),
+    ...createdOwners.map((owner) => `  ${describeSecret(owner)}`),
     formatStoreIdAdvice(store),
   ].join('\n');
 }
@@ -142,7 +147,7 @@ function shortenRecipient(recipient: string): string {
 /** Creates a store with the keys of an existing one. */
 async function initWithCopiedKeys(
   url: string,
-  like: string,
+  sourceStoreUrl: string,
   { options, sourceOf, environment, report, signal }: Invocation<typeof initOptions>,
 ): Promise<ExitCode> {
   const ownerOptionsGiven = (['recipient', 'passphraseFile', 'generateIdentity', 'classic'] as const).filter(
@@ -155,33 +160,36 @@ async function initWithCopiedKeys(
     );
   }
   const storageOptions = { report, signal, retryTimeoutMs: options.retryTimeout ?? RETRY_TIMEOUT_MS };
-  return withStorage<ExitCode>(like, storageOptions, async (source) => {
+  return withStorage<ExitCode>(sourceStoreUrl, storageOptions, async (source) => {
     const sourceStore = await openStore(source, {
       ...buildStoreOpeningOptions(source, { environment, report }),
       onRecovered: warnOncePerRecoveredObject(report),
     });
     return withStorage<ExitCode>(url, { ...storageOptions, create: true }, async (storage) => {
       await prepareEmptyLocation(storage, report);
-      (await requireHarmlessRules(storage, signal)).forEach(report.warn);
+      (await requireNoFatalLifecycleRules(storage, signal)).forEach(report.warn);
       const locks = await testObjectLocks(storage, { ...storageOptions, isNew: true });
       const createdStore = await createStoreWithCopiedKeys(storage, sourceStore, report.warn);
-      await rememberStore(createdStore.store, environment);
+      await addToKnownStores(createdStore.store, environment);
       warnIfNoConditionalWrites(storage, report);
       // --json: with --copy-keys-from
       report.done({ ...toCopiedKeysDocument(createdStore, sourceStore.storage.url), locks }, () =>
-        formatCopiedKeysStore(createdStore, like, url, locks),
+        formatCopiedKeysStore(createdStore, sourceStoreUrl, url, locks),
       );
       return 0;
     });
   });
 }
 
-function toCopiedKeysDocument({ store: { storage, id, created }, keyFiles }: StoreLike, like: string) {
+function toCopiedKeysDocument(
+  { store: { storage, id, created }, keyFiles }: StoreLike,
+  sourceStoreUrl: string,
+) {
   return {
     store: storage.url,
     id,
     created,
-    like,
+    like: sourceStoreUrl,
     keyFiles: keyFiles.map((name) => ({ name })),
     server: toServerCapabilitiesDocument(storage),
   };
@@ -189,7 +197,7 @@ function toCopiedKeysDocument({ store: { storage, id, created }, keyFiles }: Sto
 
 function formatCopiedKeysStore(
   { store: { storage, id }, keyFiles }: StoreLike,
-  like: string,
+  sourceStoreUrl: string,
   address: string,
   locks: LocksDocument,
 ): string {
@@ -198,13 +206,13 @@ function formatCopiedKeysStore(
     `created the store ${storage.url}`,
     formatFields([
       ['id', id],
-      ['keys from', like],
-      ['owners', `same as ${like}: ${plural(keyFiles.length, 'key file')}`],
+      ['keys from', sourceStoreUrl],
+      ['owners', `same as ${sourceStoreUrl}: ${plural(keyFiles.length, 'key file')}`],
       ...(server === null ? [] : [['server', formatServerCapabilities(server)] as [string, string]]),
       ...(locks === null ? [] : [['Object Lock', formatLocks(locks)] as [string, string]]),
     ]),
     '',
-    `The keys of ${like} also open this store. To copy snapshots to it, run:`,
-    `  ${shellCommand(['etcd-kloset', 'copy', '--from', like, '--to', address])}`,
+    `The keys of ${sourceStoreUrl} also open this store. To copy snapshots to it, run:`,
+    `  ${shellCommand(['etcd-kloset', 'copy', '--from', sourceStoreUrl, '--to', address])}`,
   ].join('\n');
 }

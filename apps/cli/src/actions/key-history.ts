@@ -2,8 +2,8 @@ import {
   type Cluster,
   listClusterObjects,
   listSnapshots,
-  resolveSnapshot,
-  requireCluster,
+  readSnapshotWithRepairs,
+  requireKnownClusterName,
   selectClusters,
 } from '@etcd-kloset/kloset';
 import { type Resource, toJson } from '@etcd-kloset/kubernetes';
@@ -26,7 +26,7 @@ import {
   SnapshotOperationError,
   listKubernetesKeyPrefixes,
 } from '@etcd-kloset/snapshot-io';
-import { findNameAmbiguity } from '@etcd-kloset/restore';
+import { findAmbiguousLatestWarning } from '@etcd-kloset/restore';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type logOptions } from '../commands/key-history.ts';
 import { diffValueLines, diffLineStyle, toValueDocument } from '../output/value-diff.ts';
@@ -45,25 +45,26 @@ type LogInvocation = Invocation<typeof logOptions>;
 
 export const showKeyHistory: Action<typeof logOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
-  const [words] = invocation.arguments as [string];
+  const [keyOrObjectName] = invocation.arguments as [string];
   return catchColdStorageExit(() =>
     withStore(invocation, 'decrypt', async (store, ring) => {
-      await requireCluster(store, ring, options.cluster);
+      await requireKnownClusterName(store, ring, options.cluster);
       const cluster = requireSingleCluster(await selectClusters(store, ring, options.cluster));
       const { snapshots: listedSnapshots, unreadable: unreadableSnapshots } = await listSnapshots([cluster]);
       const summaries = listedSnapshots.map(({ summary }) => summary);
       const newestSnapshot = summaries.at(-1);
-      const ambiguity = newestSnapshot && (await findNameAmbiguity({ cluster, summary: newestSnapshot }));
+      const ambiguity =
+        newestSnapshot && (await findAmbiguousLatestWarning({ cluster, summary: newestSnapshot }));
       // A warning is enough here, because each version is listed with its snapshot.
       if (ambiguity !== undefined) report.warn(ambiguity);
       const snapshots = { cluster, summaries, signal };
       const readWithThaw = createThawingReader(invocation, cluster, {
-        document: { key: words },
-        subject: `the history of ${words}`,
+        document: { key: keyOrObjectName },
+        subject: `the history of ${keyOrObjectName}`,
       });
       const exitCode = await readWithThaw(
         () => listChunksForHistory(snapshots),
-        () => printHistory(invocation, snapshots, words),
+        () => printHistory(invocation, snapshots, keyOrObjectName),
       );
       return Math.max(exitCode, reportUnreadable(unreadableSnapshots, report)) as ExitCode;
     }),
@@ -99,7 +100,7 @@ async function openSnapshotsWithAttachments(
   return Promise.all(
     Array.from(snapshotsByAttachments.values(), async ({ id }) => ({
       cluster,
-      ...(await resolveSnapshot({ cluster, id }, true)),
+      ...(await readSnapshotWithRepairs({ cluster, id }, true)),
     })),
   );
 }
@@ -108,14 +109,14 @@ async function openSnapshotsWithAttachments(
 async function printHistory(
   invocation: LogInvocation,
   snapshots: Snapshots,
-  words: string,
+  keyOrObjectName: string,
 ): Promise<ExitCode> {
   const { options, report } = invocation;
   const { includeNoise = false, showSecrets = false } = options;
-  const { key, events, opaque, read } = await findKeyHistory(snapshots, words, options.namespace);
+  const { key, events, opaque, read } = await findKeyHistory(snapshots, keyOrObjectName, options.namespace);
   if (opaque.length > 0)
     report.warn(`skipped ${plural(opaque.length, 'snapshot')} stored as opaque files: ${opaque.join(', ')}`);
-  const opener = await loadValueDecryptor(
+  const decryptor = await loadValueDecryptor(
     await openSnapshotsWithAttachments(snapshots, events),
     options.encryptionConfig,
     invocation.signal,
@@ -131,33 +132,41 @@ async function printHistory(
       const values = new Map<unknown, ReadValue>();
       await read(entries, (at, value) => {
         const bytes = new Uint8Array(value);
-        values.set(entries[at], { bytes, content: decryptAndDecodeValue(key, bytes, opener) });
+        values.set(entries[at], { bytes, content: decryptAndDecodeValue(key, bytes, decryptor) });
       });
       for (const event of part) {
-        const holder = findDeletedValueSource(event, lastEvent);
+        const deletedValueSource = findSnapshotWithDeletedValue(event, lastEvent);
         lastEvent = event;
-        const now = values.get(event.entry);
-        const lines = diffValueLines(previousValue, now, { withNoise: includeNoise, showSecrets });
+        const currentValue = values.get(event.entry);
+        const lines = diffValueLines(previousValue, currentValue, { withNoise: includeNoise, showSecrets });
         const isNoise =
-          previousValue !== undefined && now !== undefined && lines.length === 0 && !event.isBack;
+          previousValue !== undefined && currentValue !== undefined && lines.length === 0 && !event.isBack;
         if (isNoise && !includeNoise) {
           omittedCount++;
           continue;
         }
         const restoreHint =
-          holder && restoreCommand(holder, words, options.namespace, previousValue?.content.is === 'object');
+          deletedValueSource &&
+          buildKeyRestoreCommand(
+            deletedValueSource,
+            keyOrObjectName,
+            options.namespace,
+            previousValue?.content.is === 'object',
+          );
         if (report.json) {
-          const document = toJson(toVersionDocument(event, toValueDocument(now, showSecrets), restoreHint));
+          const document = toJson(
+            toVersionDocument(event, toValueDocument(currentValue, showSecrets), restoreHint),
+          );
           outputBuffer.add(`${shownCount === 0 ? '' : ',\n'}${document}`);
         } else {
           const title = [
-            formatVersionTitle(event, holder),
+            formatVersionTitle(event, deletedValueSource),
             ...(restoreHint === undefined ? [] : [`to restore it: ${restoreHint}`]),
           ];
           outputBuffer.add(`${shownCount === 0 ? '' : '\n'}${[...title, ...lines].join('\n')}\n`);
         }
         shownCount++;
-        previousValue = now;
+        previousValue = currentValue;
       }
     }
     if (report.json) await report.pieces(streamJsonArray(outputBuffer));
@@ -200,7 +209,7 @@ function* batchBySize(events: readonly KeyEvent[]): Generator<readonly KeyEvent[
 /** @throws SnapshotOperationError `look.no-such-key` if no snapshot has the key */
 async function findKeyHistory(
   snapshots: Snapshots,
-  words: string,
+  keyOrObjectName: string,
   namespace: string | undefined,
 ): Promise<Awaited<ReturnType<typeof readKeyHistory>> & { readonly key: Uint8Array }> {
   const prefixes = [
@@ -209,7 +218,7 @@ async function findKeyHistory(
   const listCandidateKeys = (
     listCustomResources: () => Promise<readonly Resource[]>,
   ): Promise<readonly string[]> =>
-    listCandidateKeysForName(words, { namespace, prefixes, defined: listCustomResources });
+    listCandidateKeysForName(keyOrObjectName, { namespace, prefixes, defined: listCustomResources });
   const findFirstHistory = async (keys: readonly Uint8Array[]) => {
     for (const key of keys) {
       const history = await readKeyHistory(snapshots, key);
@@ -218,7 +227,10 @@ async function findKeyHistory(
     return undefined;
   };
   let candidateKeys = await listCandidateKeys(() => Promise.resolve([]));
-  let foundHistory = await findFirstHistory([...listSingleObjectKeys(candidateKeys), parseKey(words)]);
+  let foundHistory = await findFirstHistory([
+    ...listSingleObjectKeys(candidateKeys),
+    parseKey(keyOrObjectName),
+  ]);
   if (foundHistory === undefined && candidateKeys.length === 0) {
     candidateKeys = await listCandidateKeys(() => readLatestCustomResources(snapshots));
     foundHistory = await findFirstHistory(listSingleObjectKeys(candidateKeys));
@@ -226,7 +238,7 @@ async function findKeyHistory(
   if (foundHistory !== undefined) return foundHistory;
   throw new SnapshotOperationError(
     'look.no-such-key',
-    `no snapshot has ${words}${formatNamespaceSuffix(candidateKeys, prefixes)}`,
+    `no snapshot has ${keyOrObjectName}${formatNamespaceSuffix(candidateKeys, prefixes)}`,
     {
       advice:
         candidateKeys.length === 0
@@ -237,8 +249,8 @@ async function findKeyHistory(
 }
 
 /** Keeps the keys of single objects. A candidate that ends with a slash is a prefix. */
-function listSingleObjectKeys(places: readonly string[]): readonly Uint8Array[] {
-  return places.filter((place) => !place.endsWith('/')).map((place) => Buffer.from(place));
+function listSingleObjectKeys(candidateKeys: readonly string[]): readonly Uint8Array[] {
+  return candidateKeys.filter((place) => !place.endsWith('/')).map((place) => Buffer.from(place));
 }
 
 async function readLatestCustomResources({
@@ -252,7 +264,7 @@ async function readLatestCustomResources({
   if (newestSnapshot === undefined) return [];
   const { markers } = await listClusterObjects(cluster, signal);
   const view = await viewSnapshot(
-    { cluster, ...(await resolveSnapshot({ cluster, id: newestSnapshot.id, markers }, true)) },
+    { cluster, ...(await readSnapshotWithRepairs({ cluster, id: newestSnapshot.id, markers }, true)) },
     { signal },
   );
   return readCustomResources(view);
@@ -273,7 +285,7 @@ interface DeletedValueSource {
  * @param last the deleted version. If it was created and deleted between two snapshots, only the later
  * snapshot has it.
  */
-function findDeletedValueSource(
+function findSnapshotWithDeletedValue(
   { entry, after, until }: KeyEvent,
   last: KeyEvent | undefined,
 ): DeletedValueSource | undefined {
@@ -285,19 +297,19 @@ function findDeletedValueSource(
     : after && { id: after.id };
 }
 
-function restoreCommand(
+function buildKeyRestoreCommand(
   { id, revision }: DeletedValueSource,
-  words: string,
+  keyOrObjectName: string,
   namespace: string | undefined,
   isObject: boolean,
 ): string {
-  const [, name] = /^(?:namespaces?|ns)\/(.+)$/.exec(words) ?? [];
+  const [, name] = /^(?:namespaces?|ns)\/(.+)$/.exec(keyOrObjectName) ?? [];
   // For a namespace, `export` finds the revision itself, because the namespace's objects are deleted before
   // it is.
   return shellCommand(
     name === undefined
       ? [
-          ...[PROGRAM, 'get', id, words, ...(namespace === undefined ? [] : ['-n', namespace])],
+          ...[PROGRAM, 'get', id, keyOrObjectName, ...(namespace === undefined ? [] : ['-n', namespace])],
           ...(revision === undefined ? [] : ['--revision', String(revision)]),
           ...(isObject ? ['--manifest'] : []),
         ]
@@ -305,7 +317,7 @@ function restoreCommand(
   );
 }
 
-function formatVersionTitle(event: KeyEvent, holder: DeletedValueSource | undefined): string {
+function formatVersionTitle(event: KeyEvent, deletedValueSource: DeletedValueSource | undefined): string {
   const { entry, after, until, written: writtenAt, from, isBack } = event;
   const timePhrase =
     writtenAt !== undefined
@@ -324,11 +336,15 @@ function formatVersionTitle(event: KeyEvent, holder: DeletedValueSource | undefi
         : `${entry.isDeleted ? 'deleted at ' : ''}revision${revision}`;
   // For a deletion, name the snapshot that still has the value.
   const revisionSuffix =
-    holder?.revision === undefined ? '' : `, at revision ${formatCount(holder.revision)}`;
+    deletedValueSource?.revision === undefined
+      ? ''
+      : `, at revision ${formatCount(deletedValueSource.revision)}`;
   const firstSeenPhrase =
     from === undefined ? `first in snapshot ${until.id}` : `in the change log after snapshot ${from.id}`;
   const locationPhrase =
-    holder === undefined ? firstSeenPhrase : `last in snapshot ${holder.id}${revisionSuffix}`;
+    deletedValueSource === undefined
+      ? firstSeenPhrase
+      : `last in snapshot ${deletedValueSource.id}${revisionSuffix}`;
   return `${eventText}, ${timePhrase}, ${locationPhrase}`;
 }
 

@@ -23,7 +23,12 @@ import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode } from '../commands/command.ts';
 import { type keysRotateOptions } from '../commands/keys.ts';
 import { openOwnerBundle, readOwnerSecrets } from '../store/open-keys-from-options.ts';
-import { notPostQuantumWarning, createOwner, type NewOwner, planOwners } from '../store/new-owners.ts';
+import {
+  notPostQuantumWarning,
+  createOwnerKeyFile,
+  type NewOwner,
+  parseAndValidateNewOwners,
+} from '../store/new-owners.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { UsageError } from '../usage-error.ts';
 import { findKeyFile, inspectKeyFile } from './keys.ts';
@@ -36,7 +41,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
   signal,
 }) => {
   const { revoke: revokedKeys, overlap } = options;
-  const newOwners = await planOwners(
+  const newOwners = await parseAndValidateNewOwners(
     {
       recipient: options.recipient,
       passphraseFiles: options.newPassphraseFile,
@@ -143,8 +148,8 @@ interface RemainingOwners {
  */
 async function planRemainingOwners({
   files,
-  shutOut,
-  given,
+  shutOut: revokedReferences,
+  given: newOwners,
   secrets,
 }: {
   readonly files: readonly NamedKeyFile[];
@@ -153,15 +158,15 @@ async function planRemainingOwners({
   readonly secrets: OwnerSecrets;
 }): Promise<RemainingOwners> {
   const keyFiles = files.map(inspectKeyFile);
-  const removedNames = new Set(shutOut.map((reference) => findKeyFile(keyFiles, reference).name));
-  const owners: RemainingOwner[] = given.map((owner) => ({
-    make: async (next, onIdentity) => (await createOwner(next, owner, onIdentity)).keyFile,
+  const removedNames = new Set(revokedReferences.map((reference) => findKeyFile(keyFiles, reference).name));
+  const owners: RemainingOwner[] = newOwners.map((owner) => ({
+    make: async (next, onIdentity) => (await createOwnerKeyFile(next, owner, onIdentity)).keyFile,
   }));
   const unmatchedNames: string[] = [];
   for (const file of files.filter(({ name }) => !removedNames.has(name))) {
     const label = parseKeyFileLabel(file.name);
-    if (label === undefined || given.some((owner) => owner.label === label)) continue;
-    const passphrases = given.flatMap((owner) => (owner.kind === 'passphrase' ? [owner.passphrase] : []));
+    if (label === undefined || newOwners.some((owner) => owner.label === label)) continue;
+    const passphrases = newOwners.flatMap((owner) => (owner.kind === 'passphrase' ? [owner.passphrase] : []));
     if ((await identifyKeyFileOwner(file, { identities: [], passphrases })) !== undefined) continue;
     const fileOwner = await identifyKeyFileOwner(file, secrets);
     if (fileOwner === undefined) unmatchedNames.push(file.name);
@@ -196,7 +201,7 @@ async function planRemainingOwners({
   return {
     owners,
     shutOut: [...removedNames],
-    classic: given.filter(isNotPostQuantum).map(({ label }) => ({ label, postQuantum: false })),
+    classic: newOwners.filter(isNotPostQuantum).map(({ label }) => ({ label, postQuantum: false })),
   };
 }
 

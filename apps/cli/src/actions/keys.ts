@@ -12,7 +12,7 @@ import {
   parseKeyFileLabel,
   type MasterBundle,
   type NamedKeyFile,
-  openKeyFiles,
+  unlockNewestMasterKeys,
   openStore,
   type OwnerSecrets,
   readCredentialFile,
@@ -31,9 +31,9 @@ import { openOwnerBundle, readOwnerSecrets } from '../store/open-keys-from-optio
 import {
   notPostQuantumWarning,
   type CreatedOwner,
-  createOwner,
+  createOwnerKeyFile,
   toOwnerDocument,
-  planOwners,
+  parseAndValidateNewOwners,
 } from '../store/new-owners.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { UsageError } from '../usage-error.ts';
@@ -56,7 +56,7 @@ const KINDS: Readonly<Record<KeyFileKind, string>> = {
 };
 
 export const keysList: Action<typeof keysListOptions> = async ({ options, environment, report, signal }) => {
-  const { files, begun } = await withStorage(
+  const { files, begun: epochStartTimes } = await withStorage(
     options.store,
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
@@ -88,7 +88,7 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
         postQuantum: !kinds.includes('x25519'),
         sound: damage === undefined,
         epoch: epoch ?? null,
-        begins: (epoch === undefined ? undefined : begun.get(epoch)) ?? null,
+        begins: (epoch === undefined ? undefined : epochStartTimes.get(epoch)) ?? null,
       })),
       ...credentials.map(toCredentialDocument),
     ],
@@ -105,7 +105,7 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
               ? 'DAMAGED'
               : epoch === undefined
                 ? 'intact'
-                : formatEpochState(begun.get(epoch)),
+                : formatEpochState(epochStartTimes.get(epoch)),
           ]),
           ...credentials.map(toCredentialRow),
         ],
@@ -125,7 +125,7 @@ interface ListedCredential {
   readonly isGood: boolean;
 }
 
-function toCredentialDocument({ file, credential, isGood }: ListedCredential) {
+function toCredentialDocument({ file, credential, isGood: isNewestEpoch }: ListedCredential) {
   return {
     name: file,
     label: null,
@@ -134,11 +134,11 @@ function toCredentialDocument({ file, credential, isGood }: ListedCredential) {
     sound: true,
     epoch: credential.current,
     issued: credential.issued ?? null,
-    newest: isGood,
+    newest: isNewestEpoch,
   };
 }
 
-function toCredentialRow({ file, credential, isGood }: ListedCredential): string[] {
+function toCredentialRow({ file, credential, isGood: isNewestEpoch }: ListedCredential): string[] {
   const { role, current: currentEpoch, issued } = credential;
   const onlyCluster =
     credential.role === 'writer' && credential.reach.to === 'cluster' ? credential.reach.name : undefined;
@@ -146,7 +146,7 @@ function toCredentialRow({ file, credential, isGood }: ListedCredential): string
   return [
     file,
     `${describeRole(role)} key${onlyCluster === undefined ? '' : ` for ${onlyCluster}`}, epoch ${currentEpoch}${creationNote}`,
-    isGood ? 'newest' : 'REPLACED',
+    isNewestEpoch ? 'newest' : 'REPLACED',
   ];
 }
 
@@ -177,7 +177,7 @@ export const keysAdd: Action<typeof keysAddOptions> = async ({
   report,
   signal,
 }) => {
-  const owners = await planOwners(
+  const owners = await parseAndValidateNewOwners(
     {
       recipient: options.recipient,
       passphraseFiles: options.newPassphraseFile,
@@ -204,7 +204,7 @@ export const keysAdd: Action<typeof keysAddOptions> = async ({
       await requireNewestEpoch(store, bundle);
       const createdOwners: CreatedOwner[] = [];
       for (const owner of owners) {
-        const newOwner = await createOwner(bundle, owner, (file) =>
+        const newOwner = await createOwnerKeyFile(bundle, owner, (file) =>
           report.note(`wrote the identity file ${file}`),
         );
         await storage.put(newOwner.keyFile.name, newOwner.keyFile.bytes);
@@ -248,7 +248,7 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async ({
       const keyFileContents = await readKeyFiles(storage, signal);
       const files = keyFileContents.map(inspectKeyFile);
       const file = findKeyFile(files, reference);
-      requireOwnerKeyFile(file.name);
+      rejectEpochKeyFile(file.name);
       if (!files.some((otherFile) => otherFile !== file && otherFile.damage === undefined)) {
         throw new CliError(
           'keys.last',
@@ -281,10 +281,10 @@ async function openWithRemainingOwner(
   removed: string,
   remainingFiles: readonly NamedKeyFile[],
   secrets: OwnerSecrets,
-  store: string,
+  storeId: string,
 ): Promise<MasterBundle> {
   try {
-    return await openKeyFiles(remainingFiles, secrets, store);
+    return await unlockNewestMasterKeys(remainingFiles, secrets, storeId);
   } catch (error) {
     if (!(error instanceof KlosetStoreError)) throw error;
     throw new CliError(
@@ -299,7 +299,7 @@ async function openWithRemainingOwner(
 }
 
 /** @throws CliError `keys.of-epoch` */
-function requireOwnerKeyFile(name: string): void {
+function rejectEpochKeyFile(name: string): void {
   const epoch = parseKeyFileEpoch(name);
   if (epoch === undefined) return;
   throw new CliError(

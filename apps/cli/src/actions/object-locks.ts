@@ -5,7 +5,7 @@ import {
   type CountedNames,
   openStore,
   requireLockSupport,
-  surveyLocks,
+  summarizeObjectLocks,
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import { type Action } from '../commands/command.ts';
@@ -28,8 +28,8 @@ export const locksList: Action<typeof locksListOptions> = async ({
     const keyContext = { given: options, sourceOf, environment, report, signal };
     const ring = await openGivenKeyIfAny(store, 'read', keyContext);
     const cluster = options.cluster && (await resolveClusterFolder(storage, options.cluster, ring));
-    const survey = await surveyLocks(store, { cluster, ring, signal });
-    report.answer({ store: storage.url, ...lockSurveyDocument(survey) }, () =>
+    const survey = await summarizeObjectLocks(store, { cluster, ring, signal });
+    report.answer({ store: storage.url, ...toLockSurveyDocument(survey) }, () =>
       [
         ...formatLockSurvey(survey, options.cluster),
         ...(survey.unlocked.count === 0 ? [] : [formatLockAdvice(survey.locked > 0)]),
@@ -68,7 +68,7 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
         extended,
         enough,
         failed: { ...failed, reason: reason ?? null },
-        before: lockSurveyDocument(initialSurvey),
+        before: toLockSurveyDocument(initialSurvey),
       },
       () =>
         [
@@ -91,7 +91,7 @@ async function getDefaultLockDays(storage: Storage, signal: AbortSignal): Promis
   );
 }
 
-function lockSurveyDocument({ soonest, latest, ...survey }: LockSurvey) {
+function toLockSurveyDocument({ soonest, latest, ...survey }: LockSurvey) {
   return { ...survey, soonest: soonest?.toISOString() ?? null, latest: latest?.toISOString() ?? null };
 }
 

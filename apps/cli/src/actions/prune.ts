@@ -3,7 +3,7 @@ import {
   listClusters,
   prune as pruneStore,
   type PrunedCluster,
-  requireCluster,
+  requireKnownClusterName,
   type Store,
   type DeferredDeletions,
 } from '@etcd-kloset/kloset';
@@ -17,7 +17,7 @@ import { type OptionValues } from '../options/option.ts';
 export const prune: Action<typeof pruneOptions> = async (invocation) => {
   const { options, report } = invocation;
   return withStore(invocation, 'keep', async (store, ring) => {
-    await requireCluster(store, ring, options.cluster);
+    await requireKnownClusterName(store, ring, options.cluster);
     const { document, lines, exitCode } = await runPrune(store, ring, options, report, invocation.signal);
     report.answer(document, () => lines.join('\n'));
     return exitCode;
@@ -61,7 +61,7 @@ export async function runPrune(
       dryRun: dryRun === true,
       clusters: clusters.map((each) => toPrunedDocument(each, getClusterName(each))),
     },
-    lines: clusters.flatMap((each) => formatPruned(each, getClusterName(each), dryRun === true)),
+    lines: clusters.flatMap((each) => formatClusterPruneResult(each, getClusterName(each), dryRun === true)),
     exitCode: (clusters.some(({ stopped }) => stopped !== undefined) ? 1 : 0) satisfies ExitCode as ExitCode,
   };
 }
@@ -88,7 +88,7 @@ const DEFERRAL_REASONS: Readonly<Record<DeferredDeletions['why'], string>> = {
   'minimum-storage': 'until the minimum storage duration of their storage class ends',
 };
 
-function formatPruned(
+function formatClusterPruneResult(
   { removed, kept, followed, freed, waiting }: PrunedCluster,
   name: string,
   dryRun: boolean,

@@ -5,7 +5,7 @@ import { UsageError } from '../usage-error.ts';
 
 type Name = keyof typeof recoverOptions;
 
-const RESTORE_POINT: readonly Name[] = ['revision', 'time', 'fromMember', 'recoveryPlan'];
+const RESTORE_POINT_OPTIONS: readonly Name[] = ['revision', 'time', 'fromMember', 'recoveryPlan'];
 
 /**
  * For each mode, the options that it rejects. `--undo` accepts a restore point, so that it can be appended to
@@ -19,12 +19,12 @@ const CONFLICTS: readonly (readonly [mode: Name, others: readonly Name[], reason
   ],
   [
     'check',
-    [...RESTORE_POINT, 'undo', 'rejoin', 'dryRun', 'bumpRevision', 'restoreManifests'],
+    [...RESTORE_POINT_OPTIONS, 'undo', 'rejoin', 'dryRun', 'bumpRevision', 'restoreManifests'],
     '--check only runs the checks.',
   ],
   [
     'rejoin',
-    [...RESTORE_POINT, 'undo', 'bumpRevision', 'restoreManifests'],
+    [...RESTORE_POINT_OPTIONS, 'undo', 'bumpRevision', 'restoreManifests'],
     'A returning host gets its data from the running cluster.',
   ],
   ['recoveryPlan', ['revision', 'time', 'fromMember'], 'The recovery plan already names the restore point.'],

@@ -5,9 +5,9 @@ import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type recoverOptions } from '../commands/recover.ts';
 import { type Source } from '../options/resolve-options.ts';
-import { requireYes } from '../output/confirmation.ts';
-import { isKeyCommandOutput } from '../store/key-command.ts';
-import { type GivenKeys, listStoreOptions } from '../store/open-keys-from-options.ts';
+import { requireUserConfirmation } from '../output/confirmation.ts';
+import { isKeyCommandPseudoFile } from '../store/key-command.ts';
+import { type GivenKeys, buildSuggestedStoreAndKeyOptions } from '../store/open-keys-from-options.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { requireCompatibleOptions } from './recover-option-conflicts.ts';
@@ -19,18 +19,18 @@ export const recover: Action<typeof recoverOptions> = (invocation) => {
   const { options, report, ask, signal, words } = invocation;
   requireCompatibleOptions(invocation);
   return runRecoverEngine({
-    options: { ...options, reference: invocation.arguments[0], timeText: findTimeText(words) },
-    repeatedOptions: listRepeatedOptions(invocation),
-    storeOptions: listStoreOptions(options),
+    options: { ...options, reference: invocation.arguments[0], timeText: findRawTimeOption(words) },
+    repeatedOptions: pickOptionsForSuggestedCommands(invocation),
+    storeOptions: buildSuggestedStoreAndKeyOptions(options),
     withStore: (work) => withOwnerStore(invocation, work),
-    confirm: (plan) => requireYes(invocation, plan, 'recover.not-agreed'),
+    confirm: (plan) => requireUserConfirmation(invocation, plan, 'recover.not-agreed'),
     ask,
     report,
     signal,
   });
 };
 
-function findTimeText(words: readonly string[]): string | undefined {
+function findRawTimeOption(words: readonly string[]): string | undefined {
   const flagIndex = words.findLastIndex((word) => /^--time(=|$)/.test(word));
   return words[flagIndex] === '--time' ? words[flagIndex + 1] : words[flagIndex]?.slice('--time='.length);
 }
@@ -62,14 +62,17 @@ const REPEATED_OPTIONS = [
  * Returns the options that suggested `recover` commands must repeat. An option from the environment is left out,
  * because it still applies in the operator's shell.
  */
-function listRepeatedOptions({ options, sourceOf }: RecoverInvocation): CommandOptions['recover'] {
+function pickOptionsForSuggestedCommands({
+  options,
+  sourceOf,
+}: RecoverInvocation): CommandOptions['recover'] {
   const names = REPEATED_OPTIONS.filter((name) => sourceOf(name) === 'command line');
   return {
     ssh: options.ssh.join(',') || undefined,
     ...Object.fromEntries(names.map((name) => [name, options[name]])),
     keyFile:
       sourceOf('identityFile') === 'command line'
-        ? options.identityFile.filter((file) => !isKeyCommandOutput(file))
+        ? options.identityFile.filter((file) => !isKeyCommandPseudoFile(file))
         : undefined,
   };
 }

@@ -35,11 +35,11 @@ interface Outcome {
 export const repair: Action<typeof repairOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   // Only the owner key can repair.
-  const keys = { writerKeyFile: undefined, keeperKeyFile: undefined };
-  const { outcome, names } = await withStore(
+  const unsetLimitedKeyOptions = { writerKeyFile: undefined, keeperKeyFile: undefined };
+  const { outcome, names: clusterNamesById } = await withStore(
     {
       ...invocation,
-      options: { ...options, ...keys },
+      options: { ...options, ...unsetLimitedKeyOptions },
       sourceOf: (option) => optionSourceIgnoringLimitedKeys(invocation, option),
     },
     'decrypt',
@@ -62,7 +62,7 @@ export const repair: Action<typeof repairOptions> = async (invocation) => {
   );
   const { done: completedSteps, failed: failedSteps, planned: plannedSteps, left } = outcome;
   for (const { step, error } of failedSteps) report.warn(`${step.object}: ${describeError(error)}`);
-  const toStepDocument = (step: RepairStep) => stepDocument(step, names);
+  const toStepDocument = (step: RepairStep) => toRepairStepDocument(step, clusterNamesById);
   report.answer(
     {
       done: completedSteps.map(toStepDocument),
@@ -90,13 +90,13 @@ function optionSourceIgnoringLimitedKeys(
 async function repairUntilDone(
   store: Store,
   ring: KeyRing,
-  from: Store | undefined,
+  sourceStore: Store | undefined,
   { options, report, signal, ask }: RepairInvocation,
 ): Promise<Outcome> {
   const completedSteps: RepairStep[] = [];
   for (let round = 1; ; round++) {
     const plan = await planRepair(store, ring, {
-      from,
+      from: sourceStore,
       signal,
       cluster: options.cluster,
       temporaryFolder: options.tempDir,
@@ -113,7 +113,7 @@ async function repairUntilDone(
       if (answer.trim().toLowerCase() !== 'yes')
         return { done: completedSteps, failed: [], planned: steps, left };
     }
-    const result = await repairStore(plan, { from, signal }, (step) => {
+    const result = await repairStore(plan, { from: sourceStore, signal }, (step) => {
       report.note(formatStep(step));
     });
     completedSteps.push(...result.done);
@@ -123,12 +123,12 @@ async function repairUntilDone(
   }
 }
 
-function stepDocument(step: RepairStep, names: ReadonlyMap<string, string>) {
+function toRepairStepDocument(step: RepairStep, clusterNamesById: ReadonlyMap<string, string>) {
   return {
     do: step.do,
     object: step.object,
     cluster: step.cluster.id,
-    clusterName: names.get(step.cluster.id) ?? null,
+    clusterName: clusterNamesById.get(step.cluster.id) ?? null,
     text: formatStep(step),
     lost: step.do === 'mark incomplete' ? toLossDocument({ ...step.loss, keys: step.keys.length }) : null,
   };

@@ -6,7 +6,7 @@ import {
   formatInitialCluster,
   KUBERNETES_BUMP,
   newClusterToken,
-  restoreArguments,
+  buildEtcdutlRestoreArguments,
   resolveRestoreOptions,
   type RestoredTo,
   type StoredAlarm,
@@ -91,8 +91,8 @@ export function nextSteps(
 ): string[] {
   const isKubernetes = isKubernetesSnapshot(summary);
   const { name = 'default', initialCluster } = plan;
-  const isApart = plan.walDir !== undefined && plan.walDir.within === undefined;
-  const folders = [plan.dataDir, ...(isApart ? [plan.walDir] : [])];
+  const isWalOutsideDataDir = plan.walDir !== undefined && plan.walDir.within === undefined;
+  const folders = [plan.dataDir, ...(isWalOutsideDataDir ? [plan.walDir] : [])];
   const hasOtherMembers = (initialCluster?.size ?? 1) > 1;
   // The files get the owner of their folder, so only root-owned folders may need a chown.
   const rootOwnedFolders = folders.filter(({ owner }) => (owner?.uid ?? process.getuid?.()) === 0);
@@ -142,13 +142,13 @@ export function commandsWithoutEtcdutl(
   const dataDir = path.resolve(options.dataDir ?? 'etcd');
   const parent = path.dirname(dataDir);
   const file = path.join(parent, `${summary.id}.db`);
-  const isUpTo35 = /^3\.[0-5]\./.test(summary.etcd.version ?? summary.etcd.storageVersion ?? '');
-  const tool = isUpTo35 ? 'etcdctl' : 'etcdutl';
+  const isEtcd35OrOlder = /^3\.[0-5]\./.test(summary.etcd.version ?? summary.etcd.storageVersion ?? '');
+  const tool = isEtcd35OrOlder ? 'etcdctl' : 'etcdutl';
   // An etcd whose `--wal-dir` is empty would start a new WAL, so the WAL must be restored there too.
   const walDir = options.walDir === undefined ? undefined : path.resolve(options.walDir);
   const containerCommand = [
     tool,
-    ...restoreArguments(
+    ...buildEtcdutlRestoreArguments(
       resolveRestoreOptions({ summary }, options),
       `/restore/${path.basename(file)}`,
       `/restore/${path.basename(dataDir)}`,
@@ -165,9 +165,9 @@ export function commandsWithoutEtcdutl(
     ...buildOwnerKeyArguments(options),
     ...['--output', file],
   ];
-  const bindMountArguments = (folder: string, place: string): string[] => [
+  const bindMountArguments = (folder: string, containerPath: string): string[] => [
     '--mount',
-    `type=bind,src=${folder},dst=${place},options=rbind:rw`,
+    `type=bind,src=${folder},dst=${containerPath},options=rbind:rw`,
   ];
   const mounts = [
     ...bindMountArguments(parent, '/restore'),
@@ -175,7 +175,9 @@ export function commandsWithoutEtcdutl(
   ];
   return [
     `Or run ${tool} from the etcd image on a control-plane host (see: crictl images | grep etcd)${
-      isUpTo35 ? '; it must be 3.5.10 or later' : "; if the image lacks it, use etcd's own release image"
+      isEtcd35OrOlder
+        ? '; it must be 3.5.10 or later'
+        : "; if the image lacks it, use etcd's own release image"
     }:`,
     `  ${shellCommand(restoreToFileCommand)}`,
     "  IMAGE=$(ctr --namespace k8s.io images list --quiet | grep -m1 '/etcd:')",
@@ -196,7 +198,7 @@ type BumpInvocation = Pick<Invocation<typeof restoreOptions>, 'sourceOf'> & { re
  * Returns the bump options that apply to a snapshot file: only those on the command line. The environment
  * variables are meant for data directories, and must not change the file.
  */
-export function pickBumpOptions({ options, sourceOf }: BumpInvocation): BumpOptions {
+export function pickCommandLineBumpOptions({ options, sourceOf }: BumpInvocation): BumpOptions {
   const readIfOnCommandLine = <Name extends 'bumpRevision' | 'markCompacted'>(
     name: Name,
   ): BumpOptions[Name] | undefined => (sourceOf(name) === 'command line' ? options[name] : undefined);
@@ -210,8 +212,10 @@ export function pickBumpOptions({ options, sourceOf }: BumpInvocation): BumpOpti
  * Returns the bump options of a snapshot file. The revision bump is written into the file only if the command line asks
  * for it. Otherwise it appears only in the suggested etcdutl commands.
  */
-export function chooseFileBump(invocation: BumpInvocation): BumpOptions & { readonly isInFile: boolean } {
-  const { bumpRevision, markCompacted } = pickBumpOptions(invocation);
+export function chooseSnapshotFileBumpOptions(
+  invocation: BumpInvocation,
+): BumpOptions & { readonly isInFile: boolean } {
+  const { bumpRevision, markCompacted } = pickCommandLineBumpOptions(invocation);
   if (bumpRevision !== undefined || markCompacted === true)
     return { bumpRevision, markCompacted, isInFile: bumpRevision !== 0 };
   return { bumpRevision: invocation.options.bumpRevision, markCompacted: undefined, isInFile: false };
@@ -232,17 +236,17 @@ export function formatRestoredRevision(
 /** Returns the next steps for a restored snapshot file, as text and as a list of ready-to-run commands. */
 export function listNextStepsForFile(
   { snapshot, bumpRevision: plannedBump }: Pick<RestorePlan, 'snapshot' | 'bumpRevision'>,
-  { file, bumpRevision: inFile }: Pick<RestoredTo, 'file' | 'bumpRevision'>,
+  { file, bumpRevision: bumpInFile }: Pick<RestoredTo, 'file' | 'bumpRevision'>,
   options: BumpOptions,
 ): { readonly steps: string[]; readonly text: string } {
-  const bumpRevision = plannedBump - inFile;
+  const bumpRevision = plannedBump - bumpInFile;
   const commands = buildEtcdutlCommands(snapshot, {
     file,
     token: newClusterToken(snapshot.summary.id),
     bumpRevision,
   });
   const sharedSettings = bumpRevision > 0 ? 'token and the same bump' : 'token';
-  const bumpNote = inFile > 0 ? ` The file already includes the bump by ${formatCount(inFile)}.` : '';
+  const bumpNote = bumpInFile > 0 ? ` The file already includes the bump by ${formatCount(bumpInFile)}.` : '';
   const opaqueNote =
     snapshot.summary.encoding === 'opaque' && options.bumpRevision === undefined
       ? ` If this is a Kubernetes cluster (the snapshot could not be inspected), add --bump-revision=${KUBERNETES_BUMP} --mark-compacted.`

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { type RestoreTask } from '@etcd-kloset/kubernetes';
 import { type Action } from '../commands/command.ts';
 import { type restoreJobOptions } from '../commands/restore-job.ts';
-import { fillVolume } from '../restore-job/fill-volume.ts';
+import { restoreDataDirIntoVolume } from '../restore-job/fill-volume.ts';
 import { restoreTenant } from '../restore-job/restore-tenant.ts';
 import { verifyRestoredCluster } from '../restore-job/verify-restored-cluster.ts';
 import { UsageError } from '../usage-error.ts';
@@ -11,7 +11,7 @@ export const restoreJob: Action<typeof restoreJobOptions> = async ({ arguments: 
   const task = parseTask(json!);
   const context = { report, signal };
   const result = await (task.task === 'fill-volume'
-    ? fillVolume(task, context)
+    ? restoreDataDirIntoVolume(task, context)
     : task.task === 'verify-cluster'
       ? verifyRestoredCluster(task, context)
       : restoreTenant(task, context));

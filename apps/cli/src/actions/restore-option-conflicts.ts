@@ -3,7 +3,7 @@ import { type Invocation } from '../commands/command.ts';
 import { type restoreOptions } from '../commands/restore.ts';
 import { toFlagName } from '../options/option.ts';
 import { UsageError } from '../usage-error.ts';
-import { pickBumpOptions } from './restore-advice.ts';
+import { pickCommandLineBumpOptions } from './restore-advice.ts';
 
 /** Refuses a `restore` that has no destination, or has options that do not apply to its destination. */
 export function requireValidDestinationOptions({
@@ -20,10 +20,10 @@ export function requireValidDestinationOptions({
   if (options.output !== undefined && options.dataDir !== undefined) {
     throw new UsageError('--output and --data-dir exclude each other.', 'Give one of them.');
   }
-  const isNowhere = [options.output, options.dataDir, options.attachments].every(
+  const hasNoDestination = [options.output, options.dataDir, options.attachments].every(
     (each) => each === undefined,
   );
-  if (isNowhere && options.thawPlan !== true) {
+  if (hasNoDestination && options.thawPlan !== true) {
     throw new UsageError(
       'The restore target is missing.',
       'Give --output FILE, --data-dir DIR or --attachments DIR.',
@@ -45,8 +45,8 @@ export function requireValidDestinationOptions({
     return;
   }
   // The bump options also apply to a snapshot file.
-  if (options.output !== undefined) checkDataDirOptions(pickBumpOptions({ options, sourceOf }));
-  const onlyWithDataDir = [
+  if (options.output !== undefined) checkDataDirOptions(pickCommandLineBumpOptions({ options, sourceOf }));
+  const dataDirOnlyOptions = [
     'walDir',
     'name',
     'initialCluster',
@@ -54,7 +54,7 @@ export function requireValidDestinationOptions({
     'initialAdvertisePeerUrls',
     ...(options.output === undefined ? (['bumpRevision', 'markCompacted'] as const) : []),
   ] as const;
-  const strayOption = onlyWithDataDir.find((name) => sourceOf(name) === 'command line');
+  const strayOption = dataDirOnlyOptions.find((name) => sourceOf(name) === 'command line');
   if (strayOption !== undefined) {
     throw new UsageError(
       `${toFlagName(strayOption)} applies only to a data directory.`,

@@ -1,5 +1,5 @@
 import {
-  locateRevision,
+  findRevisionInTimelines,
   type RestorePointCatalog,
   type RestorePoints,
   chooseBaseSnapshot,
@@ -30,7 +30,7 @@ export function printRevisionLookup(
   invocation: RestorePointsInvocation,
 ): void {
   const { report } = invocation;
-  const locations = catalogs.map(({ ranges }) => locateRevision(ranges, revision));
+  const locations = catalogs.map(({ ranges }) => findRevisionInTimelines(ranges, revision));
   if (locations.flat().length === 0)
     throw revisionNotFoundError(
       catalogs.flatMap(({ ranges }) => ranges),
@@ -48,7 +48,7 @@ export function printRevisionLookup(
     timeline: range.timeline.number,
     currentTimeline: range.isCurrentTimeline,
     isFollowed: revision > getRevisionRange(base).to,
-    command: restoreCommand(base, ['--revision', String(revision)], invocation),
+    command: buildRestoreCommand(base, ['--revision', String(revision)], invocation),
   }));
   report.answer(matches, () =>
     matches
@@ -99,11 +99,11 @@ export function printTimeLookup(
   at: Date,
   invocation: RestorePointsInvocation,
 ): void {
-  const neighbours = catalogs.map((catalog) => findAroundTime(catalog, at, invocation));
-  invocation.report.answer(neighbours, () => neighbours.map(formatAroundTime).join('\n\n'));
+  const neighbours = catalogs.map((catalog) => findRestorePointsAroundTime(catalog, at, invocation));
+  invocation.report.answer(neighbours, () => neighbours.map(formatRestorePointsAroundTime).join('\n\n'));
 }
 
-function findAroundTime(
+function findRestorePointsAroundTime(
   { intact, ranges }: RestorePointCatalog,
   at: Date,
   invocation: RestorePointsInvocation,
@@ -118,7 +118,7 @@ function findAroundTime(
       ? findRevisionAtTime(timelineRanges[0].timeline, at)
       : undefined;
   const base = point && chooseBaseSnapshot(timelineRanges, point.revision);
-  const continuesBefore =
+  const areSnapshotsOnSameTimeline =
     timelineRanges[0]?.timeline.snapshots.some((each) => each === snapshotAfter) === true;
   return {
     cluster: intact[0]!.cluster,
@@ -130,7 +130,7 @@ function findAroundTime(
             snapshot: snapshotBefore.id,
             time: snapshotBefore.time,
             revision: snapshotBefore.revision,
-            command: restoreCommand(snapshotBefore, [], invocation),
+            command: buildRestoreCommand(snapshotBefore, [], invocation),
           },
     followed:
       point === undefined || base === undefined
@@ -139,7 +139,7 @@ function findAroundTime(
             revision: point.revision,
             written: point.written.toISOString(),
             uncertainUpTo: point.uncertainUpTo ?? null,
-            command: restoreCommand(base, ['--revision', String(point.revision)], invocation),
+            command: buildRestoreCommand(base, ['--revision', String(point.revision)], invocation),
           },
     after:
       snapshotAfter === undefined
@@ -149,11 +149,11 @@ function findAroundTime(
             time: snapshotAfter.time,
             from: Math.max(
               getRevisionRange(snapshotAfter).from,
-              continuesBefore ? snapshotBefore!.revision : 0,
+              areSnapshotsOnSameTimeline ? snapshotBefore!.revision : 0,
             ),
             to: getRevisionRange(snapshotAfter).to,
             // Without a change log, `--time` works only for Kubernetes, whose Lease objects show when a revision was written.
-            command: restoreCommand(
+            command: buildRestoreCommand(
               snapshotAfter,
               isKubernetesSnapshot(snapshotAfter) ? ['--time', at.toISOString()] : ['--revision', 'N'],
               invocation,
@@ -162,13 +162,13 @@ function findAroundTime(
   };
 }
 
-function formatAroundTime({
+function formatRestorePointsAroundTime({
   cluster,
   at,
   before,
   followed,
   after,
-}: ReturnType<typeof findAroundTime>): string {
+}: ReturnType<typeof findRestorePointsAroundTime>): string {
   const uncertaintyNote =
     followed?.uncertainUpTo === null || followed === null
       ? ''
@@ -210,16 +210,23 @@ function formatRange({ from, to }: RevisionRange): string {
  * A restore needs the owner key. If the user listed the restore points with another key, the command gets the
  * placeholder `--key-file FILE`.
  */
-function restoreCommand(
+function buildRestoreCommand(
   { id, cluster }: SnapshotSummary,
-  words: readonly string[],
-  { options, arguments: keys }: RestorePointsInvocation,
+  restorePointArguments: readonly string[],
+  { options, arguments: prefixArguments }: RestorePointsInvocation,
 ): string {
-  const key = buildOwnerKeyArguments(options);
+  const ownerKeyArguments = buildOwnerKeyArguments(options);
   return shellCommand([
-    ...[PROGRAM, 'restore', id, ...keys, ...(options.prefix === true ? ['--prefix'] : []), ...words],
+    ...[
+      PROGRAM,
+      'restore',
+      id,
+      ...prefixArguments,
+      ...(options.prefix === true ? ['--prefix'] : []),
+      ...restorePointArguments,
+    ],
     ...[...buildStoreArguments(options.store), '--cluster', cluster],
-    ...(key.length === 0 ? ['--key-file', 'FILE'] : key),
+    ...(ownerKeyArguments.length === 0 ? ['--key-file', 'FILE'] : ownerKeyArguments),
     ...['--output', 'snapshot.db'],
   ]);
 }

@@ -7,7 +7,7 @@ import {
   type RestorePoints,
 } from '@etcd-kloset/catalog';
 import { ChangeLogVersions, formatKey, decodeLatin1 } from '@etcd-kloset/inspect';
-import { type Cluster, requireCluster, selectClusters } from '@etcd-kloset/kloset';
+import { type Cluster, requireKnownClusterName, selectClusters } from '@etcd-kloset/kloset';
 import { getRevisionRange } from '@etcd-kloset/restore';
 import { type Action } from '../commands/command.ts';
 import { type restorePointsOptions } from '../commands/restore-points.ts';
@@ -35,7 +35,7 @@ export const listRestorePoints: Action<typeof restorePointsOptions> = async (inv
   const prefix = parsePrefixArgument(invocation);
   allowYoungGenerationGrowth();
   return withStore(invocation, prefix === undefined ? 'read' : 'decrypt', async (store, ring) => {
-    await requireCluster(store, ring, options.cluster);
+    await requireKnownClusterName(store, ring, options.cluster);
     const clusterCatalogs: ClusterCatalog[] = [];
     for (const cluster of await selectClusters(store, ring, options.cluster))
       clusterCatalogs.push({ cluster, ...(await readRestorePoints(cluster, signal)) });
@@ -48,9 +48,9 @@ export const listRestorePoints: Action<typeof restorePointsOptions> = async (inv
     if (catalogs.length === 0) report.note('there are no restorable snapshots');
     if (at !== undefined) printTimeLookup(catalogs, at, invocation);
     else if (revision !== undefined) printRevisionLookup(catalogs, revision, invocation);
-    else if (prefix !== undefined) await printChanges(catalogs, prefix, invocation);
+    else if (prefix !== undefined) await printChangesUnderPrefix(catalogs, prefix, invocation);
     else
-      printRanges(
+      printRestorableRanges(
         catalogs.flatMap(({ ranges }) => ranges),
         invocation,
       );
@@ -61,7 +61,7 @@ export const listRestorePoints: Action<typeof restorePointsOptions> = async (inv
   });
 };
 
-async function printChanges(
+async function printChangesUnderPrefix(
   catalogs: readonly ClusterCatalog[],
   prefix: Uint8Array,
   { report, signal }: RestorePointsInvocation,
@@ -119,7 +119,7 @@ function describeLargestDeletion(changes: readonly PrefixChanges[]): string {
   return `\n\nThe largest deletion removed ${plural(keys, 'key')} at revision ${formatCount(revision)}. The state just before it is snapshot ${summary.id} with --revision ${revision - 1}.`;
 }
 
-function printRanges(ranges: readonly RestorePoints[], { report }: RestorePointsInvocation): void {
+function printRestorableRanges(ranges: readonly RestorePoints[], { report }: RestorePointsInvocation): void {
   const formatRows = (): string =>
     formatTable(
       [

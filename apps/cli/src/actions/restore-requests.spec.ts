@@ -15,7 +15,7 @@ import {
   readSnapshot,
   type SegmentDescription,
   SegmentWriter,
-  snapshotName,
+  snapshotRecordName,
 } from '@etcd-kloset/kloset';
 import {
   type CountingStorage,
@@ -64,7 +64,7 @@ async function writeHistory(hours: number): Promise<void> {
     skipHashCheck: true,
   });
   const { summary, map, record } = await readSnapshot(cluster, file.id);
-  await storage.delete(snapshotName(cluster.id, file.id));
+  await storage.delete(snapshotRecordName(cluster.id, file.id));
   [writeTimesMs, snapshotIds] = [[0, 0, beginMs - MINUTE_MS], []];
   // The snapshots have only the first row, like those of a cluster whose revision was bumped.
   const putSnapshot = async (revision: number): Promise<void> => {
@@ -82,7 +82,7 @@ async function writeHistory(hours: number): Promise<void> {
       laterRowsCrc: undefined,
     };
     await storage.put(
-      snapshotName(cluster.id, id),
+      snapshotRecordName(cluster.id, id),
       encryptRecord(
         ring,
         cluster.id,

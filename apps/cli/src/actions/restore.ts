@@ -7,12 +7,12 @@ import {
   listSnapshotChunks,
   type DataDirPlan,
   describeSnapshotOrigin,
-  planDataDir,
+  planDataDirRestore,
   planThaw,
   readAttachments,
-  requireBumpable,
-  requireFreeOutput,
-  requireNoConflicts,
+  requireNotOpaqueForBump,
+  requireOutputDoesNotExist,
+  requireAttachmentPathsFree,
   restoreToDataDir,
   restoreToFile,
   writeAttachments,
@@ -32,12 +32,12 @@ import { formatFields } from '../output/table.ts';
 import { rejectRevisionWithTime } from '../store/resolve-restore-point.ts';
 import { parsePrefixArgument } from '../store/prefix-argument.ts';
 import { withStore } from '../store/with-store.ts';
-import { buildLaterRestoreWords } from '../thaw/later-restore.ts';
+import { buildPostRetrievalRestoreArgs } from '../thaw/later-restore.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
 import {
   listNextStepsForFile,
   commandsWithoutEtcdutl,
-  chooseFileBump,
+  chooseSnapshotFileBumpOptions,
   listStepsBeforeStart,
   nextSteps,
   buildOtherMemberCommands,
@@ -65,13 +65,16 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
 
     // Validate the target first, so that a mistake does not surface after hours of waiting for cold storage.
     const { output, dataDir, thawPlan } = options;
-    const fileBump = output === undefined ? undefined : chooseFileBump(invocation);
-    if (output !== undefined && thawPlan !== true) await requireFreeOutput(output);
-    if (fileBump?.isInFile === true) requireBumpable(snapshot.summary);
+    const fileBump = output === undefined ? undefined : chooseSnapshotFileBumpOptions(invocation);
+    if (output !== undefined && thawPlan !== true) await requireOutputDoesNotExist(output);
+    if (fileBump?.isInFile === true) requireNotOpaqueForBump(snapshot.summary);
     if (dataDir !== undefined && thawPlan !== true)
-      await planDataDirWithFallback(snapshot, dataDir, invocation);
-    const words = buildLaterRestoreWords(invocation, reference, snapshot.summary.id);
-    const exitCode = await thawIfNeeded(buildThawRequest(snapshot, invocation), { ...invocation, words });
+      await planDataDirWithEtcdutlFallback(snapshot, dataDir, invocation);
+    const laterRestoreArguments = buildPostRetrievalRestoreArgs(invocation, reference, snapshot.summary.id);
+    const exitCode = await thawIfNeeded(buildThawRequest(snapshot, invocation), {
+      ...invocation,
+      words: laterRestoreArguments,
+    });
     if (exitCode !== undefined) return exitCode;
 
     report.note(`snapshot of ${point.base.summary.cluster}: ${describeSnapshotOrigin(point.base.summary)}`);
@@ -111,13 +114,13 @@ function buildThawRequest(
 }
 
 /** Reads the attached files before anything is written, and throws if they conflict with files in the target folder. */
-async function prepareAttachments(
+async function readAttachmentsAndCheckConflicts(
   snapshot: OpenedSnapshot,
   { options, signal }: RestoreInvocation,
 ): Promise<readonly AttachedFile[]> {
   if (options.attachments === undefined) return [];
   const attachments = await readAttachments(snapshot, signal);
-  await requireNoConflicts(attachments, options.attachments);
+  await requireAttachmentPathsFree(attachments, options.attachments);
   return attachments;
 }
 
@@ -125,7 +128,7 @@ async function prepareAttachments(
  * Plans the data directory. If etcdutl is not on PATH, the one from an etcd container on this host is used.
  * If there is none either, the error explains how to run it from an image.
  */
-async function planDataDirWithFallback(
+async function planDataDirWithEtcdutlFallback(
   snapshot: OpenedSnapshot,
   dataDir: string,
   { options, signal, report, arguments: [, prefixArgument] }: RestoreInvocation,
@@ -134,7 +137,7 @@ async function planDataDirWithFallback(
   const { clusterVersion } = plan?.baseState ?? {};
   const request = { ...options, dataDir, highestRevision: plan?.highestRevision, clusterVersion, signal };
   try {
-    return await planDataDir(snapshot, request);
+    return await planDataDirRestore(snapshot, request);
   } catch (error) {
     if (!(error instanceof SnapshotOperationError) || error.code !== 'restore.no-etcdutl') throw error;
     const { etcd } = snapshot.summary;
@@ -144,9 +147,9 @@ async function planDataDirWithFallback(
         : { tool: undefined, inImage: undefined };
     if (tool !== undefined) {
       report.note(`there is no etcdutl on PATH; using ${tool.path}`);
-      return planDataDir(snapshot, { ...request, etcdutl: tool.path });
+      return planDataDirRestore(snapshot, { ...request, etcdutl: tool.path });
     }
-    const image =
+    const imageAdvice =
       inImage === undefined
         ? []
         : [
@@ -155,14 +158,14 @@ async function planDataDirWithFallback(
     const { highestRevision } = await planRevisionBump(snapshot, options, signal);
     const commands = commandsWithoutEtcdutl(snapshot, { ...options, below: prefixArgument, highestRevision });
     throw new SnapshotOperationError(error.code, error.message, {
-      advice: [error.advice, ...image, ...commands].join('\n'),
+      advice: [error.advice, ...imageAdvice, ...commands].join('\n'),
       context: error.context,
       cause: error.cause,
     });
   }
 }
 
-function restorePointDocument({ time, verification, newerWrite }: RestorePlan) {
+function toRestorePointDocument({ time, verification, newerWrite }: RestorePlan) {
   return {
     time: time?.toISOString() ?? null,
     verification: verification.status,
@@ -183,7 +186,7 @@ async function restoreSnapshotFile(
   const { snapshot, baseState, warnings } = plan;
   const { options, report, signal } = invocation;
   const { summary } = snapshot;
-  const attachments = await prepareAttachments(snapshot, invocation);
+  const attachments = await readAttachmentsAndCheckConflicts(snapshot, invocation);
   tuneGcForStreaming();
   const restoredFile = await restoreToFile(snapshot, output, {
     bumpRevision: isBumpInFile ? plan.bumpRevision : 0,
@@ -211,7 +214,7 @@ async function restoreSnapshotFile(
       markCompacted: bumpRevision > 0,
       restoredRevision: revision,
       leasesMade,
-      ...restorePointDocument(plan),
+      ...toRestorePointDocument(plan),
       alarms: baseState.alarms,
       attachments: writtenAttachments,
       warnings,
@@ -251,10 +254,10 @@ async function restoreDataDirectory(
   const { snapshot } = restorePlan;
   const { summary } = snapshot;
   const { alarms } = restorePlan.baseState;
-  const plan = await planDataDirWithFallback(snapshot, target, invocation, restorePlan);
+  const plan = await planDataDirWithEtcdutlFallback(snapshot, target, invocation, restorePlan);
   plan.warnings.forEach(report.warn);
   plan.notes.forEach(report.note);
-  const attachments = await prepareAttachments(snapshot, invocation);
+  const attachments = await readAttachmentsAndCheckConflicts(snapshot, invocation);
   const { dataDir, walDir, snapshotFile } = await restoreToDataDir(snapshot, plan, {
     progress: report.progress,
     note: report.note,
@@ -292,7 +295,7 @@ async function restoreDataDirectory(
       statusHash: snapshotFile.statusHash,
       revision: summary.revision,
       leasesMade: snapshotFile.leasesMade,
-      ...restorePointDocument(restorePlan),
+      ...toRestorePointDocument(restorePlan),
       alarms,
       attachments: writtenAttachments,
       warnings: [...restorePlan.warnings, ...plan.warnings],
@@ -354,7 +357,7 @@ async function restoreAttachmentsOnly(
 ): Promise<void> {
   const { options, report } = invocation;
   const { summary } = snapshot;
-  const attachments = await prepareAttachments(snapshot, invocation);
+  const attachments = await readAttachmentsAndCheckConflicts(snapshot, invocation);
   if (attachments.length === 0) report.warn(`snapshot ${summary.id} has no attachments`);
   const writtenAttachments = await writeAttachmentsIfRequested(attachments, options.attachments);
   // --json: with only --attachments

@@ -4,7 +4,7 @@
  */
 import { type Evidence } from '@etcd-kloset/catalog';
 import { isKlosetError } from '@etcd-kloset/errors';
-import { findNewestSnapshot, isExtraBase, newTimestampedId } from '@etcd-kloset/kloset';
+import { findNewestSnapshot, isExtraBaseSnapshot, newTimestampedId } from '@etcd-kloset/kloset';
 import { Channel } from '@etcd-kloset/notify';
 import { redactUrl } from '@etcd-kloset/storage';
 import { type Action, type CommandOutcome, type ExitCode } from '../commands/command.ts';
@@ -12,7 +12,7 @@ import { type runUnitOptions } from '../commands/setup.ts';
 import { type HostSettings, readHostSettings, toChannelSettings } from '../host/host-settings.ts';
 import { monitorCluster, reportUnitOutcome } from '../host/notifications.ts';
 import { followOrStandBy } from '../host/standby.ts';
-import { readEtcdClusterId, type UnitInvocation, withCluster } from '../host/unit-context.ts';
+import { readEtcdClusterId, type UnitInvocation, withClusterInStore } from '../host/unit-context.ts';
 import { errorDocument } from '../output/failure.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -34,19 +34,24 @@ export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
 
 async function backUpIfDue(invocation: UnitInvocation, settings: HostSettings): Promise<ExitCode> {
   const { options, report, signal, runCommand } = invocation;
-  const snapshot = await findSnapshotOfThisHour(invocation).catch((error: unknown) => {
+  const existingSnapshotId = await findVerifiedSnapshotIdOfThisHour(invocation).catch((error: unknown) => {
     // If the lookup fails, run the backup anyway: it retries for longer, and reports the cause.
     if (isKlosetError(error) && !signal.aborted) return undefined;
     throw error;
   });
-  if (snapshot !== undefined) report.note(`no backup is due: the snapshot of this hour is ${snapshot}`);
+  if (existingSnapshotId !== undefined)
+    report.note(`no backup is due: the snapshot of this hour is ${existingSnapshotId}`);
   const outcome: CommandOutcome =
-    snapshot === undefined ? await runCommand(['backup', '--require-proof'], signal) : { exitCode: 0 };
+    existingSnapshotId === undefined
+      ? await runCommand(['backup', '--require-proof'], signal)
+      : { exitCode: 0 };
   signal.throwIfAborted();
-  const store = redactUrl(options.store);
+  const redactedStoreUrl = redactUrl(options.store);
   const lastFailure = { ...describeFailure('backup', outcome, settings), at: new Date().toISOString() };
   const evidence: Evidence = {
-    clusters: [{ name: options.cluster ?? '', store, policy: {}, backups: undefined, lastFailure }],
+    clusters: [
+      { name: options.cluster ?? '', store: redactedStoreUrl, policy: {}, backups: undefined, lastFailure },
+    ],
     stores: [],
   };
   // The status unit reports an unreachable store.
@@ -59,11 +64,11 @@ async function backUpIfDue(invocation: UnitInvocation, settings: HostSettings): 
  * A recovered cluster has a new id, so the snapshots from before a recovery do not count. Extra base snapshots do not
  * count either, because retention expires them sooner than regular snapshots.
  */
-async function findSnapshotOfThisHour(invocation: UnitInvocation): Promise<string | undefined> {
+async function findVerifiedSnapshotIdOfThisHour(invocation: UnitInvocation): Promise<string | undefined> {
   const clusterId = await readEtcdClusterId(invocation);
   const startMs = Date.now() - (Date.now() % HOUR_MS);
-  const summary = await withCluster(invocation, (cluster) =>
-    findNewestSnapshot(cluster, (each) => !isExtraBase(each), {
+  const summary = await withClusterInStore(invocation, (cluster) =>
+    findNewestSnapshot(cluster, (each) => !isExtraBaseSnapshot(each), {
       after: newTimestampedId(new Date(startMs - 1)),
       before: newTimestampedId(new Date(startMs + HOUR_MS)),
     }),

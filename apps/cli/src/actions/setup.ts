@@ -7,16 +7,21 @@ import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { retentionOptions, type setupOptions } from '../commands/setup.ts';
 import { toFlagName } from '../options/option.ts';
-import { requireYes } from '../output/confirmation.ts';
+import { requireUserConfirmation } from '../output/confirmation.ts';
 import { checkInstallation, type SetupCheck } from '../setup/check-hosts.ts';
-import { confirmPlan, findHostPolicy, findRetentionCommand, formatPolicy } from '../setup/confirm-plan.ts';
+import {
+  confirmPlan,
+  buildHostS3Policy,
+  suggestRetentionSetupCommand,
+  formatPolicy,
+} from '../setup/confirm-plan.ts';
 import { buildHostFiles } from '../setup/host-files.ts';
 import { type Host, requireNoForeignUnits, type Session, withHosts } from '../setup/hosts.ts';
 import { withOwnerStore } from '../setup/owner-store.ts';
-import { isConfigured, type Plan, planSetup } from '../setup/plan.ts';
-import { describeExposure, describeLock } from '../setup/protection.ts';
+import { hasStoreConfigured, type Plan, planSetup } from '../setup/plan.ts';
+import { describeRiskWithoutObjectLock, describeLock } from '../setup/protection.ts';
 import { writeRecoverySheet } from '../setup/recovery-sheet.ts';
-import { startAndTest } from '../setup/start-and-test.ts';
+import { startAndTestUnits } from '../setup/start-and-test.ts';
 import { UsageError } from '../usage-error.ts';
 
 export const setup: Action<typeof setupOptions> = async (invocation) => {
@@ -63,7 +68,7 @@ function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof 
   if (repeatedHost !== undefined)
     throw new UsageError(`${repeatedHost} is named twice.`, 'Name each host once.');
   const [mode, otherMode] = (['check', 'remove'] as const).filter((name) => options[name] === true);
-  const changes = [
+  const installOnlyOptions = [
     'interval',
     'heartbeat',
     'notify',
@@ -72,7 +77,7 @@ function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof 
     ...Object.keys(retentionOptions),
   ];
   const conflict =
-    otherMode ?? changes.find((name) => sourceOf(name as keyof typeof options) === 'command line');
+    otherMode ?? installOnlyOptions.find((name) => sourceOf(name as keyof typeof options) === 'command line');
   if (mode !== undefined && conflict !== undefined)
     throw new UsageError(`--${mode} and ${toFlagName(conflict)} cannot be combined.`);
 }
@@ -84,11 +89,15 @@ function installOnHosts(session: Session, plan: Plan): Promise<ExitCode> {
     () => 'The setup is not complete. Correct the cause, and run the same command again.',
   );
   return withOwnerStore<ExitCode>(session, address, survey, async (store, bundle) => {
-    const sheet = role === 'member' ? await writeRecoverySheet(session, plan, store) : undefined;
+    const recoverySheetFile = role === 'member' ? await writeRecoverySheet(session, plan, store) : undefined;
     report.note(`installing on ${formatNameList(hosts.map(({ name }) => name))}`);
     await runOnAll(session, hosts, (host) => host.run.install(buildHostFiles(plan, host, bundle)));
-    const backups = role === 'member' ? clusterByName(store, createOwnerRing(bundle), cluster!) : undefined;
-    const checks = [...(await startAndTest(session, plan, backups)), checkProtection(plan)];
+    const clusterInStore =
+      role === 'member' ? clusterByName(store, createOwnerRing(bundle), cluster!) : undefined;
+    const checks = [
+      ...(await startAndTestUnits(session, plan, clusterInStore)),
+      checkObjectLockProtection(plan),
+    ];
     const hasPassed = !checks.some(hasFailed);
     report.answer(
       {
@@ -98,33 +107,35 @@ function installOnHosts(session: Session, plan: Plan): Promise<ExitCode> {
         cluster: cluster ?? null,
         hosts: hosts.map(({ name }) => name),
         lock: plan.protection.lock ?? null,
-        policy: findHostPolicy(plan) ?? null,
-        retentionCommand: findRetentionCommand(plan) ?? null,
-        recoverySheet: sheet ?? null,
+        policy: buildHostS3Policy(plan) ?? null,
+        retentionCommand: suggestRetentionSetupCommand(plan) ?? null,
+        recoverySheet: recoverySheetFile ?? null,
         checks,
       },
       () =>
-        [formatChecks(checks), ...listNextSteps(session, plan, sheet), formatVerdict(plan, hasPassed)].join(
-          '\n\n',
-        ),
+        [
+          formatChecks(checks),
+          ...listNextSteps(session, plan, recoverySheetFile),
+          formatVerdict(plan, hasPassed),
+        ].join('\n\n'),
     );
     return hasPassed ? 0 : 1;
   });
 }
 
-function checkProtection({ protection, address }: Plan): SetupCheck {
+function checkObjectLockProtection({ protection, address }: Plan): SetupCheck {
   return protection.lock === undefined
     ? {
         name: 'protection',
         status: 'warning',
-        detail: describeExposure(protection, detectStorageKind(address)!),
+        detail: describeRiskWithoutObjectLock(protection, detectStorageKind(address)!),
       }
     : { name: 'protection', status: 'passed', detail: describeLock(protection.lock) };
 }
 
-function listNextSteps({ options }: Session, plan: Plan, sheet: string | undefined): string[] {
-  const [policy, retentionCommand] = [findHostPolicy(plan), findRetentionCommand(plan)];
-  const newKey = plan.survey.newOwners.find((owner) => owner.kind === 'identity')?.file;
+function listNextSteps({ options }: Session, plan: Plan, recoverySheetFile: string | undefined): string[] {
+  const [policy, retentionCommand] = [buildHostS3Policy(plan), suggestRetentionSetupCommand(plan)];
+  const newOwnerKeyFile = plan.survey.newOwners.find((owner) => owner.kind === 'identity')?.file;
   const hasOperatorCredentials = plan.hosts.some(({ access }) => access.origin === 'this machine');
   const policyAdvice = hasOperatorCredentials
     ? "The hosts have this machine's access key. If it allows more than this policy, replace it with --host-credentials:"
@@ -133,8 +144,8 @@ function listNextSteps({ options }: Session, plan: Plan, sheet: string | undefin
     policy && `${policyAdvice}\n${formatPolicy(policy)}`,
     retentionCommand &&
       `The hosts delete nothing, so the store grows. To install retention on a machine outside the cluster, run:\n  ${retentionCommand}`,
-    sheet &&
-      `Keep the owner key${newKey === undefined ? '' : ` ${newKey}`} and the recovery sheet ${sheet} in two places outside the cluster. ` +
+    recoverySheetFile &&
+      `Keep the owner key${newOwnerKeyFile === undefined ? '' : ` ${newOwnerKeyFile}`} and the recovery sheet ${recoverySheetFile} in two places outside the cluster. ` +
         `Without the key, no backup can be restored.${options.ssh.length === 0 ? ' Then delete the key from this host.' : ''}`,
   ].filter((step) => step !== undefined);
 }
@@ -147,7 +158,7 @@ function formatVerdict({ role, cluster }: Plan, ok: boolean): string {
 async function removeInstallation(session: Session, hosts: readonly Host[]): Promise<ExitCode> {
   requireNoForeignUnits(hosts);
   // An interrupted removal may have left only the program.
-  const installedHosts = hosts.filter((host) => isConfigured(host) || host.program.state !== 'missing');
+  const installedHosts = hosts.filter((host) => hasStoreConfigured(host) || host.program.state !== 'missing');
   const names = installedHosts.map(({ name }) => name);
   if (installedHosts.length === 0) {
     throw new CliError(
@@ -155,7 +166,7 @@ async function removeInstallation(session: Session, hosts: readonly Host[]): Pro
       `nothing is installed on ${formatNameList(hosts.map(({ name }) => name))}`,
     );
   }
-  await requireYes(
+  await requireUserConfirmation(
     session,
     `Plan: stop all backups on ${formatNameList(names)}, and remove the units, keys, credentials and program there. The store stays.`,
     'setup.not-agreed',

@@ -7,7 +7,7 @@ import { type Action } from '../commands/command.ts';
 import { type showOptions } from '../commands/show.ts';
 import { toLossDocument, toSnapshotDocument } from '../output/snapshot-json.ts';
 import { formatBytes, formatCount, formatHash, plural } from '../output/format.ts';
-import { listContentFields, hashFields, formatProof } from '../output/snapshot-text.ts';
+import { listSnapshotMetadataFields, listHashFields, formatProof } from '../output/snapshot-text.ts';
 import { formatFields, formatTable } from '../output/table.ts';
 import { chooseKey } from '../store/open-keys-from-options.ts';
 import { withStore } from '../store/with-store.ts';
@@ -25,7 +25,7 @@ export const showSnapshot: Action<typeof showOptions> = async (invocation) => {
       summary: snapshot.summary,
       loss: snapshot.loss,
       counts: isCountable
-        ? await countKeysUnlessFrozen(() => countKeys(snapshot, { progress: report.progress, signal }))
+        ? await countKeysUnlessInColdStorage(() => countKeys(snapshot, { progress: report.progress, signal }))
         : undefined,
     };
   });
@@ -36,7 +36,7 @@ export const showSnapshot: Action<typeof showOptions> = async (invocation) => {
 };
 
 /** Counting keys is not worth a retrieval from cold storage. */
-async function countKeysUnlessFrozen(count: () => Promise<KeyCounts>): Promise<KeyCounts | 'frozen'> {
+async function countKeysUnlessInColdStorage(count: () => Promise<KeyCounts>): Promise<KeyCounts | 'frozen'> {
   try {
     return await count();
   } catch (error) {
@@ -65,7 +65,7 @@ function formatSnapshotDetails(summary: SnapshotSummary, loss: Loss | undefined,
     [
       `snapshot ${id} of ${cluster}`,
       formatFields([
-        ...listContentFields(summary),
+        ...listSnapshotMetadataFields(summary),
         ['rows', `${formatCount(rows.total)}, ${formatCount(rows.new)} of them new`],
         [
           'stream',
@@ -75,7 +75,7 @@ function formatSnapshotDetails(summary: SnapshotSummary, loss: Loss | undefined,
           'added',
           `${formatBytes(bytes.added)}, ${plural(chunks.new, 'new chunk')} of ${formatCount(chunks.total)}`,
         ],
-        ...hashFields(summary),
+        ...listHashFields(summary),
         ['proof', formatProof(summary)],
         ['permanently lost', loss && describeLoss(loss)],
         ['labels', Object.keys(labels).length === 0 ? undefined : formatLabels(labels)],

@@ -2,7 +2,7 @@ import { createPublicKey } from 'node:crypto';
 import path from 'node:path';
 import { openStore, readSecretFile, writePublicFile, writeSecretFile } from '@etcd-kloset/kloset';
 import {
-  newDefinitionKeys,
+  generateDefinitionKeyPair,
   signDefinition,
   parseSigningKey,
   type UnsignedDefinition,
@@ -100,7 +100,7 @@ function formatDefinition({ name, created, reach }: UnsignedDefinition): string 
 export const generateDefinitionsKey: Action<typeof definitionsKeyOptions> = async ({ options, report }) => {
   const file = path.resolve(options.output);
   const publicFile = `${file}.pub`;
-  const { signingKey, publicKey } = newDefinitionKeys();
+  const { signingKey, publicKey } = generateDefinitionKeyPair();
   await writeSecretFile(file, signingKey);
   await writePublicFile(publicFile, publicKey);
   report.done({ file, publicFile }, () =>

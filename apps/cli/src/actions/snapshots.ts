@@ -1,4 +1,9 @@
-import { type ListedSnapshot, listSnapshots, requireCluster, selectClusters } from '@etcd-kloset/kloset';
+import {
+  type ListedSnapshot,
+  listSnapshots,
+  requireKnownClusterName,
+  selectClusters,
+} from '@etcd-kloset/kloset';
 import { type Action } from '../commands/command.ts';
 import { type snapshotsOptions } from '../commands/snapshots.ts';
 import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
@@ -25,7 +30,7 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
     invocation,
     'read',
     async (store, ring) => {
-      await requireCluster(store, ring, options.cluster);
+      await requireKnownClusterName(store, ring, options.cluster);
       const clusters = await selectClusters(store, ring, options.cluster);
       const list = await listSnapshots(clusters, options.forgotten === true ? 'forgotten' : 'kept');
       return { listed: list.snapshots, unreadable: list.unreadable };
@@ -34,10 +39,10 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
   const matchingSnapshots = listedSnapshots.filter(({ summary: { labels } }) =>
     options.label.every(([key, value]) => labels[key] === value),
   );
-  const lateSnapshots = matchingSnapshots
+  const revokedKeySnapshots = matchingSnapshots
     .filter((each) => each.late === 'after')
     .map(({ summary }) => summary);
-  for (const [cluster, clusterSnapshots] of Map.groupBy(lateSnapshots, (summary) => summary.cluster)) {
+  for (const [cluster, clusterSnapshots] of Map.groupBy(revokedKeySnapshots, (summary) => summary.cluster)) {
     const ids = clusterSnapshots.map(({ id }) => id);
     const { cause, remedy } = describeRevokedKey(ids);
     report.warn(`${cluster}: ${cause} ${remedy}`);

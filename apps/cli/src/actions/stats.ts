@@ -1,4 +1,4 @@
-import { requireCluster } from '@etcd-kloset/kloset';
+import { requireKnownClusterName } from '@etcd-kloset/kloset';
 import { measureStoreSizes, type Sizes } from '@etcd-kloset/inspect';
 import { type Action } from '../commands/command.ts';
 import { type statsOptions } from '../commands/stats.ts';
@@ -10,7 +10,7 @@ import { reportUnreadable } from './report-unreadable.ts';
 export const stats: Action<typeof statsOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const { clusters, total, unreadable } = await withStore(invocation, 'read', async (store, ring) => {
-    await requireCluster(store, ring, options.cluster);
+    await requireKnownClusterName(store, ring, options.cluster);
     return measureStoreSizes(store, ring, { cluster: options.cluster, signal });
   });
   // --json: with --sizes
@@ -42,12 +42,12 @@ function toSizesDocument({ snapshots, streamed, kept, objects }: Sizes) {
   return { snapshots, bytes: { streamed, kept }, ratio: kept === 0 ? null : streamed / kept, objects };
 }
 
-function formatSizeCells({ snapshots, streamed, kept, objects }: Sizes): string[] {
+function formatSizeCells({ snapshots, streamed, kept: storedBytes, objects }: Sizes): string[] {
   return [
     formatCount(snapshots),
     formatBytes(streamed),
-    formatBytes(kept),
-    formatRatio(kept, streamed),
+    formatBytes(storedBytes),
+    formatRatio(storedBytes, streamed),
     formatCount(objects),
   ];
 }

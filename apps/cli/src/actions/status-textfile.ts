@@ -3,8 +3,8 @@ import { chmod, rename, rm, writeFile } from 'node:fs/promises';
 import {
   type ClusterState,
   type HealthPolicy,
-  isRestorable,
-  listProblemSamples,
+  hasNoRestoreBlockingProblem,
+  listProblemMetricSamples,
   type ProblemList,
   type StoreStatus,
 } from '@etcd-kloset/catalog';
@@ -21,7 +21,7 @@ interface Metric {
   ) => number | boolean | undefined;
 }
 
-const toSeconds = (time: string | undefined): number | undefined =>
+const toUnixSeconds = (time: string | undefined): number | undefined =>
   time === undefined ? undefined : Date.parse(time) / 1000;
 
 /**
@@ -32,7 +32,8 @@ const METRICS: readonly Metric[] = [
   {
     name: 'kloset_cluster_restorable',
     help: '0 when the name of the cluster is ambiguous, or when its newest backups or its change log cannot be restored, 1 otherwise.',
-    read: ({ newest, cluster }, _, list) => newest && isRestorable(list, cluster),
+    read: ({ newest, cluster }, _, problemList) =>
+      newest && hasNoRestoreBlockingProblem(problemList, cluster),
   },
   {
     name: 'kloset_backup_age_seconds',
@@ -42,7 +43,7 @@ const METRICS: readonly Metric[] = [
   {
     name: 'kloset_backup_timestamp_seconds',
     help: 'When the newest verified or imported snapshot of the cluster was taken, in seconds since 1970.',
-    read: ({ restorable }) => toSeconds(restorable?.time),
+    read: ({ restorable }) => toUnixSeconds(restorable?.time),
   },
   {
     name: 'kloset_backup_objective_seconds',
@@ -62,7 +63,7 @@ const METRICS: readonly Metric[] = [
   {
     name: 'kloset_drill_timestamp_seconds',
     help: 'When the last drill of the cluster ended, in seconds since 1970.',
-    read: ({ lastDrill }) => toSeconds(lastDrill?.time),
+    read: ({ lastDrill }) => toUnixSeconds(lastDrill?.time),
   },
   {
     name: 'kloset_drill_passed',
@@ -77,7 +78,7 @@ const METRICS: readonly Metric[] = [
   {
     name: 'kloset_check_timestamp_seconds',
     help: 'When the last check of the cluster ended, in seconds since 1970.',
-    read: ({ lastCheck }) => toSeconds(lastCheck?.time),
+    read: ({ lastCheck }) => toUnixSeconds(lastCheck?.time),
   },
   {
     name: 'kloset_check_sound',
@@ -98,13 +99,13 @@ const METRICS: readonly Metric[] = [
 
 /** Returns the status of the store as metrics in the Prometheus text format. */
 export function formatPrometheusMetrics(
-  { clusters, list }: StoreStatus,
+  { clusters, list: problemList }: StoreStatus,
   store: string,
   policy: HealthPolicy,
 ): string {
   const families = METRICS.map(({ name, help, read }) => {
     const samples = clusters.flatMap((state) => {
-      const value = read(state, policy, list);
+      const value = read(state, policy, problemList);
       if (value === undefined) return [];
       return [
         `${name}{cluster=${quoteLabelValue(state.cluster)},store=${quoteLabelValue(store)}} ${Number(value)}`,
@@ -112,9 +113,9 @@ export function formatPrometheusMetrics(
     });
     return samples.length === 0 ? [] : [...formatMetricHeader(name, help), ...samples];
   });
-  const problems = [
+  const problemMetricLines = [
     ...formatMetricHeader('kloset_problem', '1 for each open problem.'),
-    ...listProblemSamples(list).map((labels) => {
+    ...listProblemMetricSamples(problemList).map((labels) => {
       const pairs = Object.entries({ ...labels }).map(([name, value]) => `${name}=${quoteLabelValue(value)}`);
       return `kloset_problem{${pairs.join(',')}} 1`;
     }),
@@ -122,9 +123,9 @@ export function formatPrometheusMetrics(
   const timestampMetric = 'kloset_status_timestamp_seconds';
   const timestampLines = [
     ...formatMetricHeader(timestampMetric, 'When these metrics were written, in seconds since 1970.'),
-    `${timestampMetric}{store=${quoteLabelValue(store)}} ${toSeconds(list.time)!}`,
+    `${timestampMetric}{store=${quoteLabelValue(store)}} ${toUnixSeconds(problemList.time)!}`,
   ];
-  return [...problems, ...families.flat(), ...timestampLines, ''].join('\n');
+  return [...problemMetricLines, ...families.flat(), ...timestampLines, ''].join('\n');
 }
 
 function formatMetricHeader(name: string, help: string): string[] {

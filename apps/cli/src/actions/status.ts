@@ -1,8 +1,8 @@
 import {
   type ClusterState,
-  describeRecoveryCommand,
+  formatRecoveryInstructions,
   formatRecoveryCommand,
-  isFailure,
+  isOngoingCriticalProblem,
   listProblemsOfUnavailableStore,
   type Problem,
   type ProblemAction,
@@ -12,7 +12,13 @@ import {
   toHealthDocument,
 } from '@etcd-kloset/catalog';
 import { isKlosetError } from '@etcd-kloset/errors';
-import { acknowledge, clusterByName, type KeyRing, type Store, suggestClusters } from '@etcd-kloset/kloset';
+import {
+  storeAcknowledgements,
+  clusterByName,
+  type KeyRing,
+  type Store,
+  buildUnknownClusterAdvice,
+} from '@etcd-kloset/kloset';
 import { redactUrl } from '@etcd-kloset/storage';
 import { type Action } from '../commands/command.ts';
 import { type statusOptions } from '../commands/status.ts';
@@ -45,7 +51,7 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
     await writeTextfile(textfile, formatPrometheusMetrics(result, url, policy));
   };
   const printResult = ({ clusters, list }: StoreStatus): boolean => {
-    const isHealthy = !list.problems.some(isFailure);
+    const isHealthy = !list.problems.some(isOngoingCriticalProblem);
     const toSeconds = (ms: number | undefined): number | null => (ms === undefined ? null : ms / 1000);
     report.answer(
       {
@@ -63,11 +69,12 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
   const { clusters, list, url, suggestion } = await withStore(invocation, 'read', async (store, ring) => {
     if (options.acknowledge === true) await acknowledgeProblems(store, ring, policy, report);
     const result = await readStoreStatus(store, ring, policy);
-    const isUnknown = cluster !== undefined && result.clusters.every(({ newest }) => newest === undefined);
+    const isUnknownCluster =
+      cluster !== undefined && result.clusters.every(({ newest }) => newest === undefined);
     return {
       ...result,
       url: store.storage.url,
-      suggestion: isUnknown ? await suggestClusters(store, ring, cluster) : undefined,
+      suggestion: isUnknownCluster ? await buildUnknownClusterAdvice(store, ring, cluster) : undefined,
     };
   }).catch(async (error: unknown) => {
     // Otherwise the metrics of the last successful run would hide the failure.
@@ -87,7 +94,7 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
   for (const problem of list.problems) {
     // Skip a warning that another problem caused. Its remedy, such as accepting the snapshot of an empty etcd, would
     // distract from fixing the root cause.
-    if (problem.causedBy !== undefined && !isFailure(problem)) continue;
+    if (problem.causedBy !== undefined && !isOngoingCriticalProblem(problem)) continue;
     const subject = problem.clusters.length === 1 ? `${problem.clusters[0]!}: ` : '';
     report.warn(`${subject}${problem.cause} ${suggestion ?? formatAdvice(problem)}`);
   }
@@ -104,7 +111,7 @@ async function acknowledgeProblems(
   const acknowledgedProblems = problems.filter(({ acknowledgement }) => acknowledgement !== undefined);
   if (acknowledgedProblems.length === 0) report.note('no open problem needs to be acknowledged');
   for (const { clusters, acknowledgement, cause } of acknowledgedProblems) {
-    await acknowledge(clusterByName(store, ring, clusters[0]!), [acknowledgement!]);
+    await storeAcknowledgements(clusterByName(store, ring, clusters[0]!), [acknowledgement!]);
     report.note(`acknowledged for ${clusters[0]!}: ${cause}`);
   }
 }
@@ -120,7 +127,7 @@ const ACTION_HINTS: Readonly<Partial<Record<ProblemAction, string>>> = {
 function formatAdvice(problem: Problem): string {
   const command = formatRecoveryCommand(problem, problem.store);
   const hint = problem.action && ACTION_HINTS[problem.action];
-  return [problem.remedy, hint, command && describeRecoveryCommand(command)]
+  return [problem.remedy, hint, command && formatRecoveryInstructions(command)]
     .filter((sentence) => sentence !== undefined)
     .join(' ');
 }

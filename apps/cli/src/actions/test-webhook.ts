@@ -1,5 +1,9 @@
 import { Channel } from '@etcd-kloset/notify';
-import { findChannelSettings, loadConfiguration, PlatformError } from '@etcd-kloset/platform/configuration';
+import {
+  requireChannelSettings,
+  loadConfiguration,
+  PlatformError,
+} from '@etcd-kloset/platform/configuration';
 import { type Action } from '../commands/command.ts';
 import { type testWebhookOptions } from '../commands/config.ts';
 import { errorDocument } from '../output/failure.ts';
@@ -17,8 +21,8 @@ export const testWebhook: Action<typeof testWebhookOptions> = async (invocation)
       },
     );
   }
-  const channels = names.map((name) => [name, new Channel(findChannelSettings(config, name))] as const);
-  const webhooks = await Promise.all(
+  const channels = names.map((name) => [name, new Channel(requireChannelSettings(config, name))] as const);
+  const deliveryResults = await Promise.all(
     channels.map(([name, channel]) =>
       channel.sendTest('the command line', signal).then(
         () => ({ name, delivered: true, error: null }),
@@ -27,9 +31,9 @@ export const testWebhook: Action<typeof testWebhookOptions> = async (invocation)
     ),
   );
   signal.throwIfAborted();
-  const areAllDelivered = webhooks.every(({ delivered }) => delivered);
-  report.answer({ ok: areAllDelivered, webhooks }, () =>
-    webhooks
+  const areAllDelivered = deliveryResults.every(({ delivered }) => delivered);
+  report.answer({ ok: areAllDelivered, webhooks: deliveryResults }, () =>
+    deliveryResults
       .map(({ name, error }) =>
         error === null
           ? `sent    ${name}`

@@ -23,7 +23,7 @@ import {
   withShortTtlsForMissingLeases,
 } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { readStoredLeases, getRevisionRange } from '@etcd-kloset/restore';
+import { readStoredLeaseTtls, getRevisionRange } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type writeBackOptions } from '../commands/write-back.ts';
@@ -31,12 +31,16 @@ import { limitYoungGeneration } from '../gc-tuning.ts';
 import { plural } from '../output/format.ts';
 import { findNewestSnapshot } from '@etcd-kloset/kloset';
 import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
-import { requireYes } from '../output/confirmation.ts';
+import { requireUserConfirmation } from '../output/confirmation.ts';
 import { etcdConnection } from '../store/etcd-connection.ts';
 import { withSnapshotView } from '../store/with-snapshot-view.ts';
 import { UsageError } from '../usage-error.ts';
 import { requireSameCluster } from '../write-back/require-same-cluster.ts';
-import { resumeCommand, undoCommand, formatApiServerAdvice } from '../write-back/suggested-commands.ts';
+import {
+  buildResumeCommand,
+  buildUndoCommand,
+  formatApiServerAdvice,
+} from '../write-back/suggested-commands.ts';
 import {
   type WriteBackContext,
   formatInterruption,
@@ -58,41 +62,42 @@ const REVISION_LABEL = 'before-write-back-to';
 /** A digest of the selected keys. */
 const KEYS_LABEL = 'before-write-back-keys';
 /** The cluster's revision when the write-back was planned. */
-const SEEN_LABEL = 'before-write-back-at';
+const PLANNED_AT_REVISION_LABEL = 'before-write-back-at';
 
 /** Some keys were skipped, because another client changed them in the meantime. */
 const PARTIAL_SUCCESS: ExitCode = 5;
 
 export const writeBack: Action<typeof writeBackOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
-  const [reference, ...words] = invocation.arguments as [string, ...string[]];
+  const [reference, ...keyArguments] = invocation.arguments as [string, ...string[]];
   if (options.withLeases === true && options.makePermanent === true)
     throw new UsageError('--with-leases and --make-permanent cannot be combined.');
   const connection = await etcdConnection(invocation);
   return withSnapshotView(invocation, reference, async (snapshotView, readWithThaw, snapshot) => {
-    requireUsableSource(snapshot, invocation);
+    requireUsableSourceSnapshot(snapshot, invocation);
     limitYoungGeneration();
-    const now = await viewCluster(connection, { signal });
+    const liveView = await viewCluster(connection, { signal });
     try {
       const { summary } = snapshot;
       await requireSameCluster(
-        { then: snapshotView, now, summary, endpoints: options.endpoints },
+        { then: snapshotView, now: liveView, summary, endpoints: options.endpoints },
         invocation,
       );
       const choices = await resolveKeyArguments(
-        words,
+        keyArguments,
         options.prefix === true,
-        [snapshotView, now],
+        [snapshotView, liveView],
         report.note,
       );
-      const pairs = await findSelectedKeysInBothViews(snapshotView, now, choices, signal);
+      const pairs = await findSelectedKeysInBothViews(snapshotView, liveView, choices, signal);
       const listNeededChunks = () => listChunksForEntries(pairs.flatMap((pair) => pair.then ?? []));
-      const prefixes = [...snapshotView.kubernetes, ...now.kubernetes];
-      const isKubernetesKey = (key: string): boolean => prefixes.some((each) => key.startsWith(each));
+      const kubernetesPrefixes = [...snapshotView.kubernetes, ...liveView.kubernetes];
+      const isKubernetesKey = (key: string): boolean =>
+        kubernetesPrefixes.some((each) => key.startsWith(each));
       const shouldRestoreLeasedKey = (key: string): boolean =>
         options.withLeases === true || options.makePermanent === true || isKubernetesKey(key);
       const writePlan = await readWithThaw(listNeededChunks, () =>
-        planWriteBack(snapshotView, now, pairs, {
+        planWriteBack(snapshotView, liveView, pairs, {
           ...options,
           restoresLeased: shouldRestoreLeasedKey,
           signal,
@@ -103,38 +108,50 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         revision: snapshotView.revision,
         keys: digestKeySelection(choices),
       };
-      const interruptedBackup =
+      const preWriteBackup =
         options.resume === undefined
           ? undefined
-          : await openInterruptedBackup(snapshot, writeBackIdentity, options.resume, invocation);
+          : await openBackupOfInterruptedWriteBack(snapshot, writeBackIdentity, options.resume, invocation);
       const plan =
-        interruptedBackup === undefined
+        preWriteBackup === undefined
           ? writePlan
-          : await planRemainingWrites(interruptedBackup, writePlan, choices, signal);
-      if (interruptedBackup === undefined) await suggestResume(snapshot, writeBackIdentity, plan, invocation);
+          : await planRemainingWrites(preWriteBackup, writePlan, choices, signal);
+      if (preWriteBackup === undefined) await suggestResume(snapshot, writeBackIdentity, plan, invocation);
 
-      const objects = plan.writes.filter((pair) => isKubernetesKey(pair.latin1));
+      const kubernetesObjectWrites = plan.writes.filter((pair) => isKubernetesKey(pair.latin1));
       const attachesLeases =
-        options.makePermanent !== true && (options.withLeases === true || objects.length > 0);
+        options.makePermanent !== true && (options.withLeases === true || kubernetesObjectWrites.length > 0);
       const leases = attachesLeases
-        ? withShortTtlsForMissingLeases(await readStoredLeases(snapshot), objects)
+        ? withShortTtlsForMissingLeases(await readStoredLeaseTtls(snapshot), kubernetesObjectWrites)
         : undefined;
-      const facts = { then: snapshotView, now, summary, plan, leases, objects, endpoints: options.endpoints };
-      const preview = formatPreview(facts);
-      refuseKubernetesObjects(facts, invocation);
+      const writeBackContext = {
+        then: snapshotView,
+        now: liveView,
+        summary,
+        plan,
+        leases,
+        objects: kubernetesObjectWrites,
+        endpoints: options.endpoints,
+      };
+      const preview = formatPreview(writeBackContext);
+      refuseKubernetesObjects(writeBackContext, invocation);
       if (options.dryRun === true || plan.writes.length === 0) {
-        report.answer(buildJsonResult(facts), () => preview);
+        report.answer(buildJsonResult(writeBackContext), () => preview);
         return options.dryRun === true || plan.changed.length === 0 ? 0 : PARTIAL_SUCCESS;
       }
-      await requireYes(invocation, preview, 'write-back.not-agreed');
+      await requireUserConfirmation(invocation, preview, 'write-back.not-agreed');
 
       // A resumed write-back needs no new backup: the keys that it writes are unchanged since the backup that the
       // interrupted run took.
       const backup =
-        interruptedBackup?.summary ??
-        (await backUpBeforeWriting(snapshot, writeBackIdentity, now.revision, connection, invocation));
-      const undo = undoCommand(invocation, interruptedBackup === undefined ? plan.writes : undefined, backup);
-      const commandToResume = resumeCommand(invocation, snapshotView.revision, summary, backup);
+        preWriteBackup?.summary ??
+        (await backUpBeforeWriting(snapshot, writeBackIdentity, liveView.revision, connection, invocation));
+      const undo = buildUndoCommand(
+        invocation,
+        preWriteBackup === undefined ? plan.writes : undefined,
+        backup,
+      );
+      const commandToResume = buildResumeCommand(invocation, snapshotView.revision, summary, backup);
       const work: Work = {
         then: snapshotView,
         connection,
@@ -144,13 +161,13 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         undo,
       };
       const outcomes = await applyWrites(work, invocation);
-      report.answer(buildJsonResult(facts, { outcomes, backup, undo }), () =>
-        formatOutcome(facts, { outcomes, backup, undo }),
+      report.answer(buildJsonResult(writeBackContext, { outcomes, backup, undo }), () =>
+        formatOutcome(writeBackContext, { outcomes, backup, undo }),
       );
-      const isDone = [...outcomes.values()].every((outcome) => outcome === 'written');
-      return isDone && plan.changed.length === 0 ? 0 : PARTIAL_SUCCESS;
+      const areAllKeysWritten = [...outcomes.values()].every((outcome) => outcome === 'written');
+      return areAllKeysWritten && plan.changed.length === 0 ? 0 : PARTIAL_SUCCESS;
     } finally {
-      await now.close();
+      await liveView.close();
     }
   });
 };
@@ -159,7 +176,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
  * Rejects snapshots that may be read but must not be written back: an incomplete one, and a `latest` that is
  * the backup of an earlier write-back.
  */
-function requireUsableSource(
+function requireUsableSourceSnapshot(
   snapshot: OpenedSnapshot,
   { arguments: [reference], options }: WriteBackInvocation,
 ): void {
@@ -203,25 +220,24 @@ function digestKeySelection(choices: readonly KeyChoice[]): string {
 /**
  * Whether a snapshot is the backup taken before the same write-back. Only a verified snapshot counts, because a
  * write-back writes nothing after an unverified backup. The source may match by revision alone, because the same
- * revision can later resolve to
- * another snapshot, even to this backup.
+ * revision can later resolve to another snapshot, even to this backup.
  */
-function isBackupOfWriteBack(
+function isBackupTakenBeforeWriteBack(
   { labels, proof }: SnapshotSummary,
   { summary: { id }, revision, keys }: WriteBackIdentity,
 ): boolean {
-  const isOfSame = labels[SOURCE_LABEL] === id || labels[REVISION_LABEL] === String(revision);
-  return isOfSame && labels[KEYS_LABEL] === keys && proof === 'proven';
+  const hasSameSourceOrRevision = labels[SOURCE_LABEL] === id || labels[REVISION_LABEL] === String(revision);
+  return hasSameSourceOrRevision && labels[KEYS_LABEL] === keys && proof === 'proven';
 }
 
 /** Opens the backup that the interrupted write-back took. @throws CliError `write-back.not-begun` */
-async function openInterruptedBackup(
+async function openBackupOfInterruptedWriteBack(
   { cluster: { store, ring }, summary }: OpenedSnapshot,
   writeBackIdentity: WriteBackIdentity,
   reference: string,
   { options, report }: WriteBackInvocation,
 ): Promise<OpenedSnapshot> {
-  const interruptedBackup = await openNamedSnapshot(
+  const preWriteBackup = await openNamedSnapshot(
     store,
     ring,
     reference,
@@ -229,12 +245,12 @@ async function openInterruptedBackup(
     report.warn,
     'look',
   );
-  const { id, labels } = interruptedBackup.summary;
+  const { id, labels } = preWriteBackup.summary;
   if (
-    isBackupOfWriteBack(interruptedBackup.summary, writeBackIdentity) &&
+    isBackupTakenBeforeWriteBack(preWriteBackup.summary, writeBackIdentity) &&
     labels[REVISION_LABEL] === String(writeBackIdentity.revision)
   )
-    return interruptedBackup;
+    return preWriteBackup;
   throw new CliError(
     'write-back.not-begun',
     `snapshot ${id} is not the verified backup of a write-back of these keys from ${summary.id} at revision ${writeBackIdentity.revision}`,
@@ -243,18 +259,21 @@ async function openInterruptedBackup(
 }
 
 async function planRemainingWrites(
-  interruptedBackup: OpenedSnapshot,
+  preWriteBackup: OpenedSnapshot,
   plan: WriteBackPlan,
   choices: readonly KeyChoice[],
   signal: AbortSignal,
 ): Promise<WriteBackPlan> {
-  const { labels } = interruptedBackup.summary;
-  const { from, to } = getRevisionRange(interruptedBackup.summary);
-  const lookedAt = Math.min(to, Number(labels[SEEN_LABEL] ?? to));
+  const { labels } = preWriteBackup.summary;
+  const { from, to } = getRevisionRange(preWriteBackup.summary);
+  const plannedAtRevision = Math.min(to, Number(labels[PLANNED_AT_REVISION_LABEL] ?? to));
   // etcd may have compacted the planned revision while the user was reading the preview.
-  const backupView = await viewSnapshot(interruptedBackup, { revision: Math.max(from, lookedAt), signal });
+  const backupView = await viewSnapshot(preWriteBackup, {
+    revision: Math.max(from, plannedAtRevision),
+    signal,
+  });
   try {
-    return await skipChangedKeys(plan, lookedAt, backupView, choices, signal);
+    return await skipChangedKeys(plan, plannedAtRevision, backupView, choices, signal);
   } finally {
     await backupView.close();
   }
@@ -270,16 +289,16 @@ async function suggestResume(
   { writes }: WriteBackPlan,
   { options, report }: WriteBackInvocation,
 ): Promise<void> {
-  const isAnyLost = writes.some(({ now }) => now !== undefined);
-  if (!isAnyLost || (options.targetCluster ?? summary.cluster) !== summary.cluster) return;
-  const interruptedBackup = await findNewestSnapshot(cluster, (each) =>
-    isBackupOfWriteBack(each, writeBackIdentity),
+  const changesExistingKeys = writes.some(({ now }) => now !== undefined);
+  if (!changesExistingKeys || (options.targetCluster ?? summary.cluster) !== summary.cluster) return;
+  const preWriteBackup = await findNewestSnapshot(cluster, (each) =>
+    isBackupTakenBeforeWriteBack(each, writeBackIdentity),
   );
-  if (interruptedBackup === undefined) return;
-  const revision = interruptedBackup.labels[REVISION_LABEL];
+  if (preWriteBackup === undefined) return;
+  const revision = preWriteBackup.labels[REVISION_LABEL];
   const revisionOption = revision === String(writeBackIdentity.revision) ? '' : `--revision ${revision} and `;
   report.note(
-    `a write-back of these keys was started before, after backup ${interruptedBackup.id}. If that was interrupted, add ${revisionOption}--resume ${interruptedBackup.id} to keep what other clients have written since`,
+    `a write-back of these keys was started before, after backup ${preWriteBackup.id}. If that was interrupted, add ${revisionOption}--resume ${preWriteBackup.id} to keep what other clients have written since`,
   );
 }
 
@@ -338,12 +357,12 @@ function noSuchKeyError(word: string, [snapshotView]: readonly [KeyView, KeyView
  * @throws CliError `write-back.kubernetes` if Kubernetes objects would be written without
  * `--bypass-api-server`
  */
-function refuseKubernetesObjects(facts: WriteBackContext, invocation: WriteBackInvocation): void {
-  const { objects, summary } = facts;
+function refuseKubernetesObjects(writeBackContext: WriteBackContext, invocation: WriteBackInvocation): void {
+  const { objects: kubernetesObjectWrites, summary } = writeBackContext;
   const { options, report } = invocation;
-  if (objects.length === 0 || options.bypassApiServer === true) return;
-  const sentence = `${plural(objects.length, 'key is a Kubernetes object', 'keys are Kubernetes objects')}, which should be written through the API server`;
-  const advice = formatApiServerAdvice(invocation, facts);
+  if (kubernetesObjectWrites.length === 0 || options.bypassApiServer === true) return;
+  const sentence = `${plural(kubernetesObjectWrites.length, 'key is a Kubernetes object', 'keys are Kubernetes objects')}, which should be written through the API server`;
+  const advice = formatApiServerAdvice(invocation, writeBackContext);
   if (options.dryRun === true) {
     report.warn(`${sentence}\n${advice}`);
     return;
@@ -355,7 +374,7 @@ function refuseKubernetesObjects(facts: WriteBackContext, invocation: WriteBackI
 async function backUpBeforeWriting(
   { cluster: { store, ring }, summary }: OpenedSnapshot,
   { revision, keys }: WriteBackIdentity,
-  seenRevision: number,
+  plannedAtRevision: number,
   connection: EtcdConnection,
   { options, report, signal }: WriteBackInvocation,
 ): Promise<SnapshotSummary> {
@@ -370,7 +389,7 @@ async function backUpBeforeWriting(
       [SOURCE_LABEL]: summary.id,
       [REVISION_LABEL]: String(revision),
       [KEYS_LABEL]: keys,
-      [SEEN_LABEL]: String(seenRevision),
+      [PLANNED_AT_REVISION_LABEL]: String(plannedAtRevision),
     },
     spoolFolder: options.spoolDir,
     stallTimeoutMs: options.stallTimeout,

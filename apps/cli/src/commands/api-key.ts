@@ -7,7 +7,7 @@ import { defineCommand } from './command.ts';
 const ROLES = ['viewer', 'reader', 'operator', 'admin'] as const;
 
 /** Accepts the same names as the configuration of the services. */
-function parseKeyName(text: string): string {
+function parseApiKeyName(text: string): string {
   if (!/^[A-Za-z0-9]([A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$/.test(text)) {
     throw new Error(
       'is not a valid name: use up to 64 letters, digits, dots, dashes and underscores, with a letter or a digit at both ends',
@@ -27,7 +27,7 @@ function parseKeyPrefix(text: string): string {
 }
 
 export const apiKeyOptions = {
-  name: required(value('NAME', 'name that identifies the caller in logs and records', parseKeyName)),
+  name: required(value('NAME', 'name that identifies the caller in logs and records', parseApiKeyName)),
   role: required(
     list(
       'ROLE',

@@ -3,7 +3,7 @@ import { inGroup, value } from '../options/option.ts';
 import { parseClusterName, parsePositiveNumber } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
-const folderOption = inGroup('Store', {
+const clusterNameOrIdOption = inGroup('Store', {
   cluster: value(
     'NAME',
     "a cluster's name, which needs a key, or the 32 hex digits of its folder (default: all)",
@@ -11,7 +11,12 @@ const folderOption = inGroup('Store', {
   ),
 });
 
-export const locksListOptions = { ...storeOption, ...folderOption, ...keyOptions, ...outputOptions } as const;
+export const locksListOptions = {
+  ...storeOption,
+  ...clusterNameOrIdOption,
+  ...keyOptions,
+  ...outputOptions,
+} as const;
 
 export const locksList = defineCommand({
   name: 'locks list',
@@ -32,7 +37,7 @@ The exit code is 1 if an object that a snapshot needs is unlocked or missing.`,
 
 export const locksExtendOptions = {
   ...storeOption,
-  ...folderOption,
+  ...clusterNameOrIdOption,
   days: value(
     'DAYS',
     'how many days to lock the objects for (default: the period in the store URL or of the bucket)',

@@ -39,7 +39,7 @@ export const setupOptions = {
   interval: value(
     'TIME',
     'how often continuous backup stores the new changes, from 1s to 1m (default: 1m)',
-    parseHostInterval,
+    parseHostFollowInterval,
   ),
   hostCredentials: value(
     'FILE',
@@ -66,7 +66,7 @@ export const setupOptions = {
  * Allows at most one minute: the thresholds for alerts and for a takeover by a standby host assume a new change-log
  * segment every minute.
  */
-function parseHostInterval(text: string): number {
+function parseHostFollowInterval(text: string): number {
   const intervalMs = parseInterval(text);
   if (intervalMs > 60_000) throw new Error('is more than 1m');
   return intervalMs;

@@ -62,7 +62,7 @@ export function describeCommands(definitions: readonly CommandDefinition[]): Com
       flags: [
         ...Object.entries(definition.options)
           .filter(([, { hidden }]) => !hidden)
-          .map(([name, option]) => describeFlag(name, option)),
+          .map(([name, option]) => toCompletionFlag(name, option)),
         HELP,
       ],
       subcommands: [],
@@ -71,7 +71,7 @@ export function describeCommands(definitions: readonly CommandDefinition[]): Com
   ];
 }
 
-function describeFlag(name: string, { letter, about, kind, completes }: Option<unknown>): CompletedFlag {
+function toCompletionFlag(name: string, { letter, about, kind, completes }: Option<unknown>): CompletedFlag {
   return {
     long: toFlagName(name),
     short: letter === undefined ? undefined : `-${letter}`,

@@ -42,7 +42,7 @@ function buildBashCase({ path, flags, subcommands, completes }: CompletedCommand
   const valueFlags = flags.filter((flag) => flag.completes !== undefined);
   const words = [...subcommands.map(({ name }) => name), ...flags.map(({ long }) => long)].join(' ');
   return `    ${path.length === 0 ? "''" : `'${path.join(' ')}'`})
-${valueFlags.length === 0 ? '' : `      case $previous in\n${groupFlagsByCompletion(valueFlags).join('\n')}\n      esac\n`}      if [[ $current == -* ]]; then
+${valueFlags.length === 0 ? '' : `      case $previous in\n${buildBashFlagValueBranches(valueFlags).join('\n')}\n      esac\n`}      if [[ $current == -* ]]; then
         mapfile -t COMPREPLY < <(compgen -W '${flags.map(({ long }) => long).join(' ')}' -- "$current")
       else
         ${subcommands.length > 0 ? `mapfile -t COMPREPLY < <(compgen -W '${words}' -- "$current")` : buildBashValueCompletion(completes)}
@@ -51,7 +51,7 @@ ${valueFlags.length === 0 ? '' : `      case $previous in\n${groupFlagsByComplet
 }
 
 /** Flags with the same kind of value share one branch. */
-function groupFlagsByCompletion(flags: readonly CompletedFlag[]): string[] {
+function buildBashFlagValueBranches(flags: readonly CompletedFlag[]): string[] {
   const flagsByCompletion = new Map<string, string[]>();
   for (const { long, short, completes } of flags) {
     const names = flagsByCompletion.get(buildBashValueCompletion(completes!)) ?? [];
@@ -79,16 +79,17 @@ export function buildFishCompletion(commands: readonly CompletedCommand[]): stri
 }
 
 function buildFishCommandCompletions({ path, flags, subcommands, completes }: CompletedCommand): string[] {
-  const siblings = subcommands.map(({ name }) => name).join(' ');
+  const subcommandNames = subcommands.map(({ name }) => name).join(' ');
   const subcommandCondition = path.map((word) => `__fish_seen_subcommand_from ${word}`).join('; and ');
-  const noSubcommandCondition = siblings === '' ? '' : `not __fish_seen_subcommand_from ${siblings}`;
+  const noSubcommandCondition =
+    subcommandNames === '' ? '' : `not __fish_seen_subcommand_from ${subcommandNames}`;
   const condition = [subcommandCondition, noSubcommandCondition].filter((part) => part !== '').join('; and ');
-  const start = `complete -c ${PROGRAM} -n ${quoteForFish(condition === '' ? 'true' : condition)}`;
+  const linePrefix = `complete -c ${PROGRAM} -n ${quoteForFish(condition === '' ? 'true' : condition)}`;
   const argument = buildFishValueCompletion(completes);
   return [
-    ...subcommands.map(({ name, about }) => `${start} -a ${name} -d ${quoteForFish(about)}`),
-    ...flags.map((flag) => `${start} ${formatFishFlag(flag)}`),
-    ...(argument === '' ? [] : [`${start} ${argument}`]),
+    ...subcommands.map(({ name, about }) => `${linePrefix} -a ${name} -d ${quoteForFish(about)}`),
+    ...flags.map((flag) => `${linePrefix} ${formatFishFlag(flag)}`),
+    ...(argument === '' ? [] : [`${linePrefix} ${argument}`]),
   ];
 }
 

@@ -26,13 +26,13 @@ export interface SnapshotFilter {
 }
 
 /**
- * @param where names the store, for the error
+ * @param storeDescription names the store, for the error
  * @throws UsageError; KlosetStoreError `snapshot.none`, `snapshot.not-found`, `snapshot.ambiguous`
  */
 export function chooseSnapshots(
   allClusters: readonly ClusterSnapshots[],
   filter: SnapshotFilter,
-  where: string,
+  storeDescription: string,
 ): ClusterSnapshots[] {
   const { references, latest, since, until } = filter;
   if (references.length > 0) {
@@ -42,14 +42,14 @@ export function chooseSnapshots(
         'Give either ids or these options.',
       );
     }
-    return chooseByReference(allClusters, references, where);
+    return chooseByReference(allClusters, references, storeDescription);
   }
-  const isWanted = (id: string): boolean =>
+  const isInRequestedPeriod = (id: string): boolean =>
     (since === undefined || getIdTimestamp(id) >= toIdTimestamp(since)) &&
     (until === undefined || getIdTimestamp(id) <= toIdTimestamp(until));
   return allClusters
     .map(({ cluster, snapshots }) => {
-      const snapshotsInPeriod = snapshots.filter(isWanted);
+      const snapshotsInPeriod = snapshots.filter(isInRequestedPeriod);
       return {
         cluster,
         snapshots: latest === undefined ? snapshotsInPeriod : snapshotsInPeriod.slice(-latest),
@@ -61,14 +61,14 @@ export function chooseSnapshots(
 function chooseByReference(
   allClusters: readonly ClusterSnapshots[],
   references: readonly string[],
-  where: string,
+  storeDescription: string,
 ): ClusterSnapshots[] {
   const idsByCluster = new Map<string, Set<string>>();
   for (const reference of references) {
     const { cluster, snapshot } =
       reference === 'latest'
-        ? findLatest(allClusters, where)
-        : findByIdPrefix(allClusters, reference.toLowerCase(), where);
+        ? requireLatestOfOnlyCluster(allClusters, storeDescription)
+        : findByIdPrefix(allClusters, reference.toLowerCase(), storeDescription);
     const clusterSnapshotIds = idsByCluster.get(cluster) ?? new Set();
     idsByCluster.set(cluster, clusterSnapshotIds.add(snapshot));
   }
@@ -80,28 +80,31 @@ interface SnapshotMatch {
   readonly snapshot: string;
 }
 
-function findLatest(allClusters: readonly ClusterSnapshots[], where: string): SnapshotMatch {
-  const holders = allClusters.filter(({ snapshots }) => snapshots.length > 0);
-  const [onlyHolder, ...otherHolders] = holders;
-  if (onlyHolder === undefined) {
-    throw new KlosetStoreError('snapshot.none', `there is no snapshot in ${where}`, {
+function requireLatestOfOnlyCluster(
+  allClusters: readonly ClusterSnapshots[],
+  storeDescription: string,
+): SnapshotMatch {
+  const clustersWithSnapshots = allClusters.filter(({ snapshots }) => snapshots.length > 0);
+  const [firstCluster, ...otherClusters] = clustersWithSnapshots;
+  if (firstCluster === undefined) {
+    throw new KlosetStoreError('snapshot.none', `there is no snapshot in ${storeDescription}`, {
       advice: '`etcd-kloset snapshots` lists the snapshots.',
     });
   }
-  if (otherHolders.length > 0) {
+  if (otherClusters.length > 0) {
     throw new KlosetStoreError(
       'snapshot.ambiguous',
-      `${where} has snapshots of ${holders.length} clusters, so "latest" is ambiguous`,
+      `${storeDescription} has snapshots of ${clustersWithSnapshots.length} clusters, so "latest" is ambiguous`,
       { advice: 'Name the cluster with --cluster, or give --latest 1 for the newest of each.' },
     );
   }
-  return { cluster: onlyHolder.cluster, snapshot: onlyHolder.snapshots.at(-1)! };
+  return { cluster: firstCluster.cluster, snapshot: firstCluster.snapshots.at(-1)! };
 }
 
 function findByIdPrefix(
   allClusters: readonly ClusterSnapshots[],
   reference: string,
-  where: string,
+  storeDescription: string,
 ): SnapshotMatch {
   const prefixMatches = allClusters.flatMap(({ cluster, snapshots }) =>
     snapshots
@@ -114,7 +117,7 @@ function findByIdPrefix(
   if (match === undefined) {
     throw new KlosetStoreError(
       'snapshot.not-found',
-      `no snapshot in ${where} has an id that begins with ${JSON.stringify(reference)}`,
+      `no snapshot in ${storeDescription} has an id that begins with ${JSON.stringify(reference)}`,
       { advice: 'See `etcd-kloset snapshots` for the ids.' },
     );
   }
@@ -148,13 +151,13 @@ const MAX_CLOCK_SKEW_MS = 5 * 60_000;
 export async function sortLatestLast(
   store: Store,
   ring: KeyRing | undefined,
-  cluster: string,
+  clusterId: string,
   { snapshots: ids, arrivals }: Pick<ClusterListing, 'snapshots' | 'arrivals'>,
   warn: (sentence: string) => void,
 ): Promise<readonly string[]> {
-  const isReadable =
-    ring !== undefined && (ring.clusterOnly === undefined || ring.clusterOnly.id === cluster);
-  if (!isReadable) {
+  const canReadRecords =
+    ring !== undefined && (ring.clusterOnly === undefined || ring.clusterOnly.id === clusterId);
+  if (!canReadRecords) {
     const lastId = ids.at(-1);
     if (lastId !== undefined && parseIdTime(lastId).getTime() > Date.now() + MAX_CLOCK_SKEW_MS) {
       warn(
@@ -163,7 +166,7 @@ export async function sortLatestLast(
     }
     return ids;
   }
-  const latestSnapshot = await findLatestSnapshot(clusterById(store, ring, cluster), ids, arrivals);
+  const latestSnapshot = await findLatestSnapshot(clusterById(store, ring, clusterId), ids, arrivals);
   if (latestSnapshot?.doubt !== undefined) warn(latestSnapshot.doubt);
   const isDatedAfterLatest = (id: string): boolean => latestSnapshot !== undefined && id > latestSnapshot.id;
   return [...ids.filter(isDatedAfterLatest), ...ids.filter((id) => !isDatedAfterLatest(id))];

@@ -43,10 +43,10 @@ export function toOutcomeDocument(
     bytes,
     keyFiles,
   }: CopyOutcome,
-  where: { readonly from: string; readonly to: string; readonly dryRun: boolean },
+  copyRequest: { readonly from: string; readonly to: string; readonly dryRun: boolean },
 ) {
   return {
-    ...where,
+    ...copyRequest,
     keys,
     snapshots: snapshots.map(({ snapshot, cluster, clusterName, state, error }) => ({
       snapshot,

@@ -4,7 +4,7 @@ import {
   listClustersWithChangeLog,
   type KeyRing,
   listClusterObjects,
-  resolveSnapshot,
+  readSnapshotWithRepairs,
   type Store,
 } from '@etcd-kloset/kloset';
 import { rethrowUnlessSnapshotError, reencryptChangeLog, reencryptSnapshot } from '@etcd-kloset/replication';
@@ -33,13 +33,15 @@ export async function copyWithReencryption(
 ): Promise<CopyOutcome | ExitCode> {
   const { from, to, chosen: chosenSnapshots, dryRun, report, signal } = work;
   const outcomes: SnapshotOutcome[] = [];
-  const isInTarget = createPresenceCheck(to, rings.to);
+  const isInTarget = createSnapshotExistsCheck(to, rings.to);
   if (!dryRun && from.storage.cold !== undefined) {
-    const retrievalOutcome = await work.makeReadable(await listChunksToRead(work, rings, isInTarget));
-    if (retrievalOutcome !== undefined) return retrievalOutcome;
+    const retrievalExitCode = await work.makeReadable(
+      await listChunksOfUncopiedSnapshots(work, rings, isInTarget),
+    );
+    if (retrievalExitCode !== undefined) return retrievalExitCode;
   }
   const clustersWithChangeLog = await listClustersWithChangeLog(from);
-  let changeLogCount = 0;
+  let changeLogObjectCount = 0;
   let changeLogIncomplete = false;
   for (const { cluster, snapshots } of chosenSnapshots) {
     const source = clusterById(from, rings.from, cluster);
@@ -48,7 +50,7 @@ export async function copyWithReencryption(
       signal.throwIfAborted();
       const sharedFields = { snapshot: id, cluster, clusterName: work.names.get(cluster) };
       try {
-        const { summary, map } = await resolveSnapshot({ cluster: source, id, markers });
+        const { summary, map } = await readSnapshotWithRepairs({ cluster: source, id, markers });
         const fieldsWithName = { ...sharedFields, clusterName: summary.cluster };
         if (await isInTarget(summary.cluster, id)) {
           outcomes.push({ ...fieldsWithName, state: 'present' });
@@ -79,13 +81,13 @@ export async function copyWithReencryption(
     const { snapshots: targetIds } = await listClusterObjects(target, signal);
     const ids = [...targetIds, ...successfulOutcomes.map(({ snapshot }) => snapshot)];
     const copyResult = await reencryptChangeLog(source, target, ids, { dryRun, signal, warn: report.warn });
-    changeLogCount += copyResult.objects;
+    changeLogObjectCount += copyResult.objects;
     changeLogIncomplete ||= copyResult.isIncomplete === true;
   }
   return {
     keys: 'different',
     snapshots: outcomes,
-    followed: changeLogCount,
+    followed: changeLogObjectCount,
     changeLogIncomplete,
     objects: undefined,
     bytes: undefined,
@@ -97,10 +99,10 @@ export async function copyWithReencryption(
  * Returns the chunks of the snapshots that the destination lacks. Unreadable snapshots are reported later,
  * when they are copied.
  */
-async function listChunksToRead(
+async function listChunksOfUncopiedSnapshots(
   { from, chosen }: CopyWork,
   rings: CopyKeys,
-  isThere: (clusterName: string, snapshot: string) => Promise<boolean>,
+  isInTarget: (clusterName: string, snapshot: string) => Promise<boolean>,
 ): Promise<ClusterChunks[]> {
   const clusterChunks: ClusterChunks[] = [];
   for (const { cluster, snapshots } of chosen) {
@@ -109,8 +111,8 @@ async function listChunksToRead(
     const { markers } = await listClusterObjects(source);
     for (const id of snapshots) {
       try {
-        const { summary, map } = await resolveSnapshot({ cluster: source, id, markers });
-        if (await isThere(summary.cluster, id)) continue;
+        const { summary, map } = await readSnapshotWithRepairs({ cluster: source, id, markers });
+        if (await isInTarget(summary.cluster, id)) continue;
         const neededChunks = listSnapshotChunks({ summary, map }, { database: true, attachments: true });
         for (const [digest, size] of neededChunks) chunks.set(digest, size);
       } catch (error) {
@@ -126,7 +128,7 @@ async function listChunksToRead(
  * Returns a function that checks whether the destination has a snapshot, listing each cluster once. A copy
  * keeps the id of its source.
  */
-function createPresenceCheck(
+function createSnapshotExistsCheck(
   to: Store,
   ring: KeyRing,
 ): (clusterName: string, snapshot: string) => Promise<boolean> {

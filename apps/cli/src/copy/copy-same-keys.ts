@@ -44,12 +44,12 @@ export interface CopyWork {
 export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | ExitCode> {
   const { from, to, chosen: chosenSnapshots, dryRun, report, signal } = work;
   const plans: CopyPlan[] = [];
-  for (const { cluster, snapshots } of chosenSnapshots) {
-    plans.push(await planCopy(from, to, cluster, snapshots, signal));
+  for (const { cluster: clusterId, snapshots } of chosenSnapshots) {
+    plans.push(await planCopy(from, to, clusterId, snapshots, signal));
   }
   if (!dryRun) {
-    const retrievalOutcome = await work.makeReadable(plans);
-    if (retrievalOutcome !== undefined) return retrievalOutcome;
+    const retrievalExitCode = await work.makeReadable(plans);
+    if (retrievalExitCode !== undefined) return retrievalExitCode;
   }
   const keyFiles = dryRun ? NO_KEY_FILES : await copyAndReportKeyFiles(work);
   const expectedBytes = plans.reduce((sum, { bytes }) => sum + bytes, 0);
@@ -77,11 +77,11 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
     changeLogTotals.isIncomplete ||= copiedChangeLog.isIncomplete === true;
   };
   for (const plan of plans) {
-    const record = createOutcomeRecorder(work, plan.cluster, outcomes);
-    record.failed(plan.failed);
-    record.all('present', plan.present);
+    const outcomeRecorder = createOutcomeRecorder(work, plan.cluster, outcomes);
+    outcomeRecorder.failed(plan.failed);
+    outcomeRecorder.all('present', plan.present);
     if (dryRun) {
-      record.all('missing', plan.missing);
+      outcomeRecorder.all('missing', plan.missing);
       await copyPlannedChangeLog(plan);
       continue;
     }
@@ -90,8 +90,8 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
       warn: report.warn,
       onCopied,
     });
-    record.all('copied', copiedSnapshots);
-    record.failed(failedCopies);
+    outcomeRecorder.all('copied', copiedSnapshots);
+    outcomeRecorder.failed(failedCopies);
     await copyPlannedChangeLog(plan);
   }
   const plannedTotals = {
@@ -109,15 +109,15 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
   };
 }
 
-function createOutcomeRecorder({ names }: CopyWork, cluster: string, outcomes: SnapshotOutcome[]) {
-  const clusterName = names.get(cluster);
+function createOutcomeRecorder({ names }: CopyWork, clusterId: string, outcomes: SnapshotOutcome[]) {
+  const clusterName = names.get(clusterId);
   return {
     all(state: SnapshotOutcome['state'], snapshots: readonly string[]): void {
-      for (const snapshot of snapshots) outcomes.push({ snapshot, cluster, clusterName, state });
+      for (const snapshot of snapshots) outcomes.push({ snapshot, cluster: clusterId, clusterName, state });
     },
     failed(snapshots: readonly FailedCopy[]): void {
       for (const { snapshot, error } of snapshots)
-        outcomes.push({ snapshot, cluster, clusterName, state: 'failed', error });
+        outcomes.push({ snapshot, cluster: clusterId, clusterName, state: 'failed', error });
     },
   };
 }

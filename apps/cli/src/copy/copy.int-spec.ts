@@ -7,14 +7,14 @@ import {
   createCredentialRing,
   issueWriterCredential,
   newTimestampedId,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
   openStore,
   createOwnerRing,
   putSegment,
   readIdentityFile,
   readSnapshot,
   encryptRecord,
-  snapshotName,
+  snapshotRecordName,
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
@@ -211,14 +211,14 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     const storage = await openStorage(url);
     const store = await openStore(storage);
     const { identities } = await readIdentityFile(at('me.key'));
-    const bundle = await openOwnerKeys(store, { identities, passphrases: [] });
+    const bundle = await decryptMasterKeysAsOwner(store, { identities, passphrases: [] });
     const mine = clusterByName(store, createOwnerRing(bundle), from);
     const { summary, map, record } = await readSnapshot(mine, snapshot);
     const reach = { to: 'cluster', id: mine.id, name: as } as const;
     const ring = createCredentialRing({ ...issueWriterCredential(bundle, from), reach });
     const id = newTimestampedId(new Date());
     const parts = encryptRecord(ring, mine.id, { ...summary, id, cluster: as }, map, record.needs);
-    await storage.put(snapshotName(mine.id, id), parts);
+    await storage.put(snapshotRecordName(mine.id, id), parts);
     await storage.close();
     return id;
   }
@@ -230,7 +230,7 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     const storage = await openStorage(changeLogStore);
     const store = await openStore(storage);
     const { identities } = await readIdentityFile(at('me.key'));
-    const ring = createOwnerRing(await openOwnerKeys(store, { identities, passphrases: [] }));
+    const ring = createOwnerRing(await decryptMasterKeysAsOwner(store, { identities, passphrases: [] }));
     const noRows = { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() };
     const segment = { etcdCluster: 'cdf818194e3a8c32', after: 5, to: 5, times: [] };
     await putSegment(clusterByName(store, ring, 'prod'), segment, noRows, new Date());

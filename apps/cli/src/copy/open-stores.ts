@@ -33,10 +33,10 @@ export async function withSourceAndDestination<T>(
 ): Promise<T> {
   const storageOptions = { report, signal, retryTimeoutMs: options.retryTimeout };
   return withStorage(options.from, storageOptions, async (source) => {
-    const folder = resolveRemoteCacheFolder(source.url, options, environment);
+    const cacheFolder = resolveRemoteCacheFolder(source.url, options, environment);
     const sourceStore = await openStore(source, {
       ...buildStoreOpeningOptions(source, { storeId: options.storeId, environment, report }),
-      cache: folder === undefined ? undefined : { folder, warn: report.warn },
+      cache: cacheFolder === undefined ? undefined : { folder: cacheFolder, warn: report.warn },
       onRecovered: warnOncePerRecoveredObject(report),
     });
     const destinationState = { isOpen: false };
@@ -64,8 +64,8 @@ function withInitAdvice(error: unknown, { from, to }: { from: string; to: string
   if (!isKlosetError(error)) return error;
   const advice = `Create it first: ${shellCommand(['etcd-kloset', 'init', to, '--copy-keys-from', from])}`;
   const errorDetails = { advice, context: error.context, cause: error };
-  const isNone = error.code === 'store.not-a-store' && error.context['object'] === undefined;
-  if (error instanceof KlosetStoreError && isNone) {
+  const isStoreMissing = error.code === 'store.not-a-store' && error.context['object'] === undefined;
+  if (error instanceof KlosetStoreError && isStoreMissing) {
     return new KlosetStoreError(error.code, error.message, errorDetails);
   }
   if (isStorageError(error) && error.code === 'storage.missing') {
@@ -78,7 +78,7 @@ function withInitAdvice(error: unknown, { from, to }: { from: string; to: string
  * Maps the usual key options to those of the destination. A maintenance key has no equivalent, because it
  * cannot encrypt.
  */
-const TO_OPTION = {
+const DESTINATION_OPTION_NAMES = {
   writerKeyFile: 'toWriterKeyFile',
   identityFile: 'toIdentityFile',
   passphraseFile: 'toPassphraseFile',
@@ -90,7 +90,7 @@ const TO_OPTION = {
  *
  * @throws UsageError if one is not given; KlosetStoreError `key.*`
  */
-export async function openCopyKeys(
+export async function openSourceAndDestinationKeys(
   from: Store,
   to: Store,
   { options, sourceOf, environment, report, signal }: Invocation<typeof copyOptions>,
@@ -107,7 +107,7 @@ export async function openCopyKeys(
     },
     storeIdOption: '--to-store-id',
     sourceOf: (option: keyof GivenKeys) =>
-      option === 'keeperKeyFile' ? 'default' : sourceOf(TO_OPTION[option]),
+      option === 'keeperKeyFile' ? 'default' : sourceOf(DESTINATION_OPTION_NAMES[option]),
   };
   const missingKeys = [
     ...(chooseKey(keyContext.given, keyContext.sourceOf, 'decrypt') === 'owner'

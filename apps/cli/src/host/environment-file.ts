@@ -10,11 +10,11 @@ export function parseEnvironmentFile(text: string): Variables {
   const unescape = (_escape: string, character: string): string => (character === '\n' ? '' : character);
   return Object.fromEntries(
     Array.from(
-      normalizeText(text).matchAll(ASSIGNMENT),
-      ([, name, singleQuoted = '', double = '', unquoted]) => [
+      stripBomAndNormalizeNewlines(text).matchAll(ASSIGNMENT),
+      ([, name, singleQuoted = '', doubleQuoted = '', unquoted]) => [
         name!,
         singleQuoted +
-          double.replace(/\\(["\\`$\n])/g, unescape) +
+          doubleQuoted.replace(/\\(["\\`$\n])/g, unescape) +
           unquoted!.trimEnd().replace(/\\([^])/g, unescape),
       ],
     ),
@@ -29,7 +29,7 @@ export function updateEnvironmentFile(
   const currentVariables = parseEnvironmentFile(text);
   const formatLine = (name: string): string =>
     changes[name] === undefined ? '' : `${name}=${quoteValue(changes[name])}\n`;
-  const editedText = normalizeText(text).replace(ASSIGNMENT, (line, name: string) =>
+  const editedText = stripBomAndNormalizeNewlines(text).replace(ASSIGNMENT, (line, name: string) =>
     name in changes && changes[name] !== currentVariables[name] ? formatLine(name) : line,
   );
   const addedNames = Object.keys(changes).filter((name) => !(name in currentVariables));
@@ -41,6 +41,6 @@ function quoteValue(value: string): string {
   return /^[\w@%+=:,./-]*$/.test(value) ? value : `"${value.replace(/["\\`$]/g, '\\$&')}"`;
 }
 
-function normalizeText(text: string): string {
+function stripBomAndNormalizeNewlines(text: string): string {
   return text.replace(/^\ufeff/, '').replace(/\r\n?/g, '\n');
 }

@@ -23,26 +23,26 @@ import { type ExitCode } from '../commands/command.ts';
 import { UsageError } from '../usage-error.ts';
 import { readOptionalFile } from './host-configuration.ts';
 import { type HostChannel, type HostSettings, toChannelSettings } from './host-settings.ts';
-import { type UnitInvocation, withCluster } from './unit-context.ts';
+import { type UnitInvocation, withClusterInStore } from './unit-context.ts';
 
 /** Runs one round of monitoring. It fails if the store cannot be read or a channel is not up to date, but not for an open problem. */
 export async function monitorCluster(invocation: UnitInvocation, settings: HostSettings): Promise<ExitCode> {
   const { options, report, signal } = invocation;
   const policy = toStatusPolicy(options, new Date());
   const notifyOfProblems = async (cluster: Cluster, name: string): Promise<boolean> => {
-    const state = await openSharedState(invocation, cluster);
-    const previousList = (await state.load())?.list;
+    const state = await openSharedNotifierState(invocation, cluster);
+    const previousProblems = (await state.load())?.list;
     const { list } = await readStoreStatus(cluster.store, cluster.ring, {
       ...policy,
       cluster: name,
-      previous: previousList,
+      previous: previousProblems,
     });
     for (const { cause } of list.problems) report.warn(cause);
     return sendNotifications(invocation, state, list, settings.channels);
   };
-  let isUpToDate: boolean;
+  let areChannelsUpToDate: boolean;
   try {
-    isUpToDate = await withCluster(invocation, notifyOfProblems);
+    areChannelsUpToDate = await withClusterInStore(invocation, notifyOfProblems);
   } catch (error) {
     if (!isKlosetError(error) || signal.aborted) throw error;
     const failure = {
@@ -50,16 +50,16 @@ export async function monitorCluster(invocation: UnitInvocation, settings: HostS
       message: `${settings.name} cannot use it: ${error.message}`,
       advice: error.advice,
     };
-    const state = openLocalState(invocation, 'failure');
-    const previousList = (await state.load())?.list;
+    const state = openLocalNotifierState(invocation, 'failure');
+    const previousProblems = (await state.load())?.list;
     const list = listProblemsOfUnavailableStore(redactUrl(options.store), failure, {
       ...policy,
-      previous: previousList,
+      previous: previousProblems,
     });
     await sendNotifications(invocation, state, list, settings.channels);
     throw error;
   }
-  return (await reportUnitOutcome(invocation, settings, undefined)) && isUpToDate ? 0 : 1;
+  return (await reportUnitOutcome(invocation, settings, undefined)) && areChannelsUpToDate ? 0 : 1;
 }
 
 /**
@@ -73,14 +73,14 @@ export async function reportUnitOutcome(
   { channels }: HostSettings,
   failure: Evidence | undefined,
 ): Promise<boolean> {
-  const state = openLocalState(invocation, 'failure');
-  const previousList = failure && (await state.load())?.list;
+  const state = openLocalNotifierState(invocation, 'failure');
+  const previousProblems = failure && (await state.load())?.list;
   const list = listProblems(failure ?? { clusters: [], stores: [] }, {
     now: new Date(),
-    previous: previousList,
+    previous: previousProblems,
   });
-  const otherChannels = channels.filter(({ format }) => format !== 'heartbeat');
-  return sendNotifications(invocation, state, list, otherChannels);
+  const nonHeartbeatChannels = channels.filter(({ format }) => format !== 'heartbeat');
+  return sendNotifications(invocation, state, list, nonHeartbeatChannels);
 }
 
 function sendNotifications(
@@ -107,14 +107,17 @@ function sendNotifications(
  * Opens the notification state that the hosts share in the store. A local copy prevents repeated notifications while
  * the store rejects writes. Of the two, the state with the higher `revision` is used.
  */
-async function openSharedState(invocation: UnitInvocation, cluster: Cluster): Promise<NotifierStateStore> {
-  const localState = openLocalState(invocation, `cluster-${cluster.id}`);
-  const storedState = toState(await readMonitoringRecord(cluster, 'notified'));
+async function openSharedNotifierState(
+  invocation: UnitInvocation,
+  cluster: Cluster,
+): Promise<NotifierStateStore> {
+  const localState = openLocalNotifierState(invocation, `cluster-${cluster.id}`);
+  const storedState = parseNotifierState(await readMonitoringRecord(cluster, 'notified'));
   let storedRevision = storedState?.revision ?? 0;
   return {
     async load() {
-      const copy = await localState.load();
-      return copy !== undefined && copy.revision >= storedRevision ? copy : storedState;
+      const localCopy = await localState.load();
+      return localCopy !== undefined && localCopy.revision >= storedRevision ? localCopy : storedState;
     },
     async save(state) {
       await localState.save(state);
@@ -136,7 +139,7 @@ async function openSharedState(invocation: UnitInvocation, cluster: Cluster): Pr
  * Read and write errors are only logged, so a full disk or a damaged state file may cause a duplicate notification, but
  * never prevents one.
  */
-function openLocalState({ environment, report }: UnitInvocation, name: string): NotifierStateStore {
+function openLocalNotifierState({ environment, report }: UnitInvocation, name: string): NotifierStateStore {
   const folder = environment['STATE_DIRECTORY'];
   if (folder === undefined)
     throw new UsageError('STATE_DIRECTORY is not set.', 'Start the systemd unit instead of this command.');
@@ -148,7 +151,7 @@ function openLocalState({ environment, report }: UnitInvocation, name: string): 
   return {
     load: () =>
       readOptionalFile(file)
-        .then((text) => toState(JSON.parse(text ?? 'null')))
+        .then((text) => parseNotifierState(JSON.parse(text ?? 'null')))
         .catch(warn),
     save: (state) =>
       writeFile(`${file}.new`, JSON.stringify(state))
@@ -157,7 +160,7 @@ function openLocalState({ environment, report }: UnitInvocation, name: string): 
   };
 }
 
-function toState(value: unknown): NotifierState | undefined {
+function parseNotifierState(value: unknown): NotifierState | undefined {
   const { revision, channels } = (value ?? {}) as Partial<NotifierState>;
   return typeof revision === 'number' && typeof channels === 'object' ? (value as NotifierState) : undefined;
 }

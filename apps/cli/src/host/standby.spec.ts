@@ -1,4 +1,4 @@
-import { findTakeoverTime, isReplaced } from './standby.ts';
+import { findTakeoverTime, hasOtherHostTakenOver } from './standby.ts';
 
 const NOW = 10_000_000;
 const claimOf = (host: string, ageMs: number): { host: string; atMs: number } => ({
@@ -25,6 +25,6 @@ describe('the follower on cp1', () => {
     ['another host has the claim, and segments arrive', claimOf('cp2', 0), NOW + 1000, true],
     ['another host has the claim, but no segment arrives', claimOf('cp2', 0), undefined, false],
   ])('decides whether to stop when %s', (_situation, claim, segmentDueMs, stops) => {
-    expect(isReplaced({ claim, segmentDueMs }, 'cp1', NOW)).toBe(stops);
+    expect(hasOtherHostTakenOver({ claim, segmentDueMs }, 'cp1', NOW)).toBe(stops);
   });
 });

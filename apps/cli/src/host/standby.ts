@@ -2,8 +2,8 @@
  * Runs continuous backup on one host of a cluster, while the others stand by.
  *
  * The change log itself shows whether a follower is alive, because each segment records when the next one is due. A
- * host that takes over
- * stores a claim, and the newest claim applies. Two followers at once are safe, so no decision depends on exact clocks.
+ * host that takes over stores a claim, and the newest claim applies. Two followers at once are safe, so no decision
+ * depends on exact clocks.
  */
 import { findFollowerLiveness } from '@etcd-kloset/catalog';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
@@ -15,14 +15,14 @@ import {
 } from '@etcd-kloset/kloset';
 import { pollUntil } from '@etcd-kloset/timing';
 import { type ExitCode } from '../commands/command.ts';
-import { readEtcdClusterId, type UnitInvocation, withCluster } from './unit-context.ts';
+import { readEtcdClusterId, type UnitInvocation, withClusterInStore } from './unit-context.ts';
 
 /** The time for a follower that has started or restarted to store its first segment. */
-const START_MS = 90_000;
+const FOLLOWER_STARTUP_MS = 90_000;
 const STANDBY_POLL_MS = 10_000;
 const ACTIVE_POLL_MS = 60_000;
 /** Even an idle follower stores several segments in this time. */
-const RECENT_MS = 15 * 60_000;
+const RECENT_SEGMENT_WINDOW_MS = 15 * 60_000;
 
 export interface FollowerEvidence {
   readonly claim: { readonly host: string; readonly atMs: number } | undefined;
@@ -34,12 +34,12 @@ export interface FollowerEvidence {
 export function findTakeoverTime({ claim, segmentDueMs = 0 }: FollowerEvidence, nowMs: number): number {
   if (claim === undefined) return 0;
   // A time far in the future comes from a wrong clock, and must not keep every host waiting.
-  const startedByMs = claim.atMs > nowMs + START_MS ? 0 : claim.atMs + START_MS;
-  return Math.max(startedByMs, segmentDueMs);
+  const startupDeadlineMs = claim.atMs > nowMs + FOLLOWER_STARTUP_MS ? 0 : claim.atMs + FOLLOWER_STARTUP_MS;
+  return Math.max(startupDeadlineMs, segmentDueMs);
 }
 
 /** While no segment arrives, a follower continues despite a newer claim. Otherwise hosts could keep interrupting a slow base snapshot. */
-export function isReplaced(
+export function hasOtherHostTakenOver(
   { claim, segmentDueMs = 0 }: FollowerEvidence,
   host: string,
   nowMs: number,
@@ -52,7 +52,7 @@ export async function followOrStandBy(invocation: UnitInvocation, host: string):
   const { report, signal, runCommand } = invocation;
   for (;;) {
     try {
-      await waitForTakeover(invocation, host);
+      await waitUntilThisHostTakesOver(invocation, host);
     } catch (error) {
       if (signal.aborted) return 0;
       throw error;
@@ -60,9 +60,13 @@ export async function followOrStandBy(invocation: UnitInvocation, host: string):
     report.note(`${host} runs continuous backup`);
     const stop = new AbortController();
     const stopSignal = AbortSignal.any([signal, stop.signal]);
-    const replacement = pollUntil(
-      tolerateOutages(invocation, async () =>
-        isReplaced(await withCluster({ ...invocation, signal: stopSignal }, readEvidence), host, Date.now()),
+    const takeoverByOtherHost = pollUntil(
+      wrapProbeToTolerateOutages(invocation, async () =>
+        hasOtherHostTakenOver(
+          await withClusterInStore({ ...invocation, signal: stopSignal }, readFollowerClaimAndDueTime),
+          host,
+          Date.now(),
+        ),
       ),
       { intervalMs: ACTIVE_POLL_MS, signal: stopSignal },
     )
@@ -73,51 +77,56 @@ export async function followOrStandBy(invocation: UnitInvocation, host: string):
       .finally(() => stop.abort());
     const { exitCode } = await runCommand(['follow'], stopSignal);
     stop.abort();
-    if (!(await replacement)) return exitCode === 0 ? 0 : 1;
+    if (!(await takeoverByOtherHost)) return exitCode === 0 ? 0 : 1;
     report.note('another host has taken over continuous backup');
   }
 }
 
-async function waitForTakeover(invocation: UnitInvocation, host: string): Promise<void> {
+async function waitUntilThisHostTakesOver(invocation: UnitInvocation, host: string): Promise<void> {
   const { report, signal } = invocation;
   let takeoverMs = 0;
   let activeHost: string | undefined;
   const takeOverIfDue = async (cluster: Cluster): Promise<boolean> => {
-    const evidence = await readEvidence(cluster);
+    const evidence = await readFollowerClaimAndDueTime(cluster);
     if (evidence.claim?.host === host) return true;
     if (evidence.claim?.host !== activeHost)
       report.note(`standing by for ${evidence.claim?.host ?? 'no host'}`);
     activeHost = evidence.claim?.host;
-    takeoverMs = Math.min(findTakeoverTime(evidence, Date.now()), Date.now() + RECENT_MS);
+    takeoverMs = Math.min(findTakeoverTime(evidence, Date.now()), Date.now() + RECENT_SEGMENT_WINDOW_MS);
     if (Date.now() < takeoverMs) return false;
     // Check that etcd is reachable before storing a claim. A claim by a host that cannot reach etcd would only delay
     // the other hosts.
     await readEtcdClusterId(invocation);
     await writeMonitoringRecord(cluster, 'follower', { host, atMs: Date.now() });
-    return (await readClaim(cluster))?.host === host;
+    return (await readFollowerClaim(cluster))?.host === host;
   };
   await pollUntil(
-    tolerateOutages(
+    wrapProbeToTolerateOutages(
       invocation,
-      async () => Date.now() >= takeoverMs && withCluster(invocation, takeOverIfDue),
+      async () => Date.now() >= takeoverMs && withClusterInStore(invocation, takeOverIfDue),
     ),
     { intervalMs: STANDBY_POLL_MS, signal },
   );
 }
 
-async function readEvidence(cluster: Cluster): Promise<FollowerEvidence> {
-  const claim = await readClaim(cluster);
-  const segments = await readNewestSegments(cluster, new Date(Date.now() - RECENT_MS), undefined);
+async function readFollowerClaimAndDueTime(cluster: Cluster): Promise<FollowerEvidence> {
+  const claim = await readFollowerClaim(cluster);
+  const segments = await readNewestSegments(
+    cluster,
+    new Date(Date.now() - RECENT_SEGMENT_WINDOW_MS),
+    undefined,
+  );
   const liveness = findFollowerLiveness(segments);
   return {
     claim,
     // A follower that was stopped records no due time for the next segment. It is usually being restarted, so allow it
     // the startup time.
-    segmentDueMs: liveness && (liveness.nextRecordBy?.getTime() ?? +liveness.upToDateAt + START_MS),
+    segmentDueMs:
+      liveness && (liveness.nextRecordBy?.getTime() ?? +liveness.upToDateAt + FOLLOWER_STARTUP_MS),
   };
 }
 
-async function readClaim(cluster: Cluster): Promise<FollowerEvidence['claim']> {
+async function readFollowerClaim(cluster: Cluster): Promise<FollowerEvidence['claim']> {
   const { host, atMs } = ((await readMonitoringRecord(cluster, 'follower')) ?? {}) as Record<string, unknown>;
   return typeof host === 'string' && typeof atMs === 'number' ? { host, atMs } : undefined;
 }
@@ -126,7 +135,10 @@ async function readClaim(cluster: Cluster): Promise<FollowerEvidence['claim']> {
  * While etcd or the store is unavailable, the probe returns false, so a host stays the follower or stays on standby.
  * Each cause is logged once.
  */
-function tolerateOutages({ report }: UnitInvocation, probe: () => Promise<boolean>): () => Promise<boolean> {
+function wrapProbeToTolerateOutages(
+  { report }: UnitInvocation,
+  probe: () => Promise<boolean>,
+): () => Promise<boolean> {
   let lastCode: string | undefined;
   return () =>
     probe().catch((error: unknown) => {

@@ -15,7 +15,7 @@ export type UnitInvocation = Invocation<typeof runUnitOptions>;
 const RETRY_TIMEOUT_MS = 20_000;
 
 /** Opens the cluster's part of the store. */
-export function withCluster<Result>(
+export function withClusterInStore<Result>(
   invocation: UnitInvocation,
   work: (cluster: Cluster, name: string) => Promise<Result>,
 ): Promise<Result> {

@@ -11,7 +11,7 @@ interface ConfirmationContext {
 }
 
 /** Shows `text`, and requires the answer "yes" or the option `--yes`. @throws CliError with the given code */
-export async function requireYes(
+export async function requireUserConfirmation(
   { options, report, ask }: ConfirmationContext,
   text: string,
   code: 'recover.not-agreed' | 'setup.not-agreed' | 'write-back.not-agreed',

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { runCommandLine } from '../run.ts';
-import { createSafeWriter } from './escaping-writer.ts';
+import { createEscapingWriter } from './escaping-writer.ts';
 
 /**
  * Contains terminal escapes that clear the screen and change the colour, and Unicode controls that reverse
@@ -30,7 +30,7 @@ describe('the output of the program', () => {
   it('is coloured only on a terminal, and never by text from a cluster', () => {
     const written = (isTTY: boolean): string => {
       const stream = Object.assign(new PassThrough(), { isTTY });
-      createSafeWriter(stream).write('+\u001b[31mx\n y\n', (line) =>
+      createEscapingWriter(stream).write('+\u001b[31mx\n y\n', (line) =>
         line.startsWith('+') ? 'green' : undefined,
       );
       return String(stream.read());

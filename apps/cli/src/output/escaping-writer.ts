@@ -13,7 +13,7 @@ interface SafeWriter {
  * All text output goes through this writer, which escapes terminal control characters in names and error
  * messages. The only exception is the progress bar, which moves the cursor and shows nothing but numbers.
  */
-export function createSafeWriter(stream: NodeJS.WritableStream): SafeWriter {
+export function createEscapingWriter(stream: NodeJS.WritableStream): SafeWriter {
   return {
     write(text, styleOf) {
       const printableText = printable(text);

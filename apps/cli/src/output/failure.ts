@@ -35,14 +35,14 @@ export function describeFailure(error: unknown): string {
 /**
  * Returns the text to write to standard error, as JSON or as plain text.
  *
- * @param lastAdvice what the command adds to any failure, such as how to resume it
+ * @param commandAdvice what the command adds to any failure, such as how to resume it
  */
-export function formatFailure(error: unknown, json: boolean, lastAdvice?: string): string {
-  const addLastAdvice = (text: string | null): string | null =>
-    lastAdvice === undefined ? text : text === null ? lastAdvice : `${text}\n${lastAdvice}`;
-  if (!json) return `${addLastAdvice(describeFailure(error))!}\n`;
+export function formatFailure(error: unknown, json: boolean, commandAdvice?: string): string {
+  const appendCommandAdvice = (text: string | null): string | null =>
+    commandAdvice === undefined ? text : text === null ? commandAdvice : `${text}\n${commandAdvice}`;
+  if (!json) return `${appendCommandAdvice(describeFailure(error))!}\n`;
   const document = errorDocument(error);
-  return `${JSON.stringify({ error: { ...document, advice: addLastAdvice(document.advice) } })}\n`;
+  return `${JSON.stringify({ error: { ...document, advice: appendCommandAdvice(document.advice) } })}\n`;
 }
 
 /** Returns an error for `--json`. Every error has the same three fields. */

@@ -11,7 +11,7 @@ export interface ProgressDisplay {
   end(): void;
 }
 
-const EVERY_MS = 5000;
+const LINE_INTERVAL_MS = 5000;
 
 /**
  * Shows progress as plain lines, one about every five seconds. A short stage prints nothing. A stage that
@@ -26,11 +26,11 @@ export function createLineDisplay(
   let stage: Progress['stage'] | undefined;
   let shownAt = 0;
   let rate = new TransferRate();
-  let isAnyShown = false;
+  let hasStagePrintedLine = false;
   let pendingLine: string | undefined;
   const endStage = (): void => {
-    if (isAnyShown && pendingLine !== undefined) write(pendingLine);
-    isAnyShown = false;
+    if (hasStagePrintedLine && pendingLine !== undefined) write(pendingLine);
+    hasStagePrintedLine = false;
     pendingLine = undefined;
   };
   return {
@@ -44,10 +44,10 @@ export function createLineDisplay(
       }
       const { text } = describeProgress(progress, rate.addSample(nowMs, progress.bytes));
       pendingLine = text;
-      if (nowMs - shownAt < EVERY_MS) return;
+      if (nowMs - shownAt < LINE_INTERVAL_MS) return;
       shownAt = nowMs;
       write(text);
-      isAnyShown = true;
+      hasStagePrintedLine = true;
       pendingLine = undefined;
     },
     clear: () => undefined,
@@ -75,16 +75,16 @@ export async function createBarDisplay(
     end: clear,
     show(now) {
       const nowMs = performance.now();
-      const isNew = now.stage !== stage;
-      if (isNew) {
+      const isNewStage = now.stage !== stage;
+      if (isNewStage) {
         clear();
         stage = now.stage;
         rate = new TransferRate();
       }
-      const perSecond = rate.addSample(nowMs, now.bytes);
-      if (!isNew && nowMs - shownAt < REFRESH_MS) return;
+      const bytesPerSecond = rate.addSample(nowMs, now.bytes);
+      if (!isNewStage && nowMs - shownAt < REFRESH_MS) return;
       shownAt = nowMs;
-      const progressText = describeProgress(now, perSecond);
+      const progressText = describeProgress(now, bytesPerSecond);
       const { done, total } = progressText;
       const denominator = total === undefined || total === 0 ? 1 : total;
       const value = total === undefined ? 0 : total === 0 ? 1 : Math.min(done, denominator);
@@ -119,13 +119,18 @@ interface ProgressText {
   readonly total: number | undefined;
 }
 
-/** @param perSecond the recent rate in bytes per second; undefined at the start of a stage */
-export function describeProgress(progress: Progress, perSecond: number | undefined): ProgressText {
-  const rate = perSecond === undefined ? '' : `, ${formatBytes(Math.round(perSecond))}/s`;
+/** @param bytesPerSecond the recent rate in bytes per second; undefined at the start of a stage */
+export function describeProgress(progress: Progress, bytesPerSecond: number | undefined): ProgressText {
+  const rate = bytesPerSecond === undefined ? '' : `, ${formatBytes(Math.round(bytesPerSecond))}/s`;
   switch (progress.stage) {
     case 'stream': {
       const { bytes, expected: expectedBytes } = progress;
-      return formatByteProgress(`reading ${formatAmount(bytes, expectedBytes)}`, rate, bytes, expectedBytes);
+      return formatByteProgress(
+        `reading ${formatBytesOfTotal(bytes, expectedBytes)}`,
+        rate,
+        bytes,
+        expectedBytes,
+      );
     }
     case 'store': {
       const { newRows, knownRows, rowsToStore, rows, bytes } = progress;
@@ -140,21 +145,26 @@ export function describeProgress(progress: Progress, perSecond: number | undefin
     }
     case 'restore': {
       const { bytes, expected: expectedBytes } = progress;
-      return formatByteProgress(`writing ${formatAmount(bytes, expectedBytes)}`, rate, bytes, expectedBytes);
+      return formatByteProgress(
+        `writing ${formatBytesOfTotal(bytes, expectedBytes)}`,
+        rate,
+        bytes,
+        expectedBytes,
+      );
     }
     case 'thaw': {
       const { objects, of, bytes, expected: expectedBytes } = progress;
-      const retrievalText = `retrieved ${formatCount(objects)} of ${plural(of, 'object')}, ${formatAmount(bytes, expectedBytes)}`;
+      const retrievalText = `retrieved ${formatCount(objects)} of ${plural(of, 'object')}, ${formatBytesOfTotal(bytes, expectedBytes)}`;
       return formatByteProgress(retrievalText, '', bytes, expectedBytes);
     }
     case 'copy': {
       const { objects, bytes, expected: expectedBytes } = progress;
-      const copiedText = `copied ${plural(objects, 'object')}, ${formatAmount(bytes, expectedBytes)}`;
+      const copiedText = `copied ${plural(objects, 'object')}, ${formatBytesOfTotal(bytes, expectedBytes)}`;
       return formatByteProgress(copiedText, rate, bytes, expectedBytes);
     }
     case 'check': {
       const { objects, bytes, expected: expectedBytes } = progress;
-      const readingText = `reading ${plural(objects, 'object')}, ${formatAmount(bytes, expectedBytes)}`;
+      const readingText = `reading ${plural(objects, 'object')}, ${formatBytesOfTotal(bytes, expectedBytes)}`;
       return formatByteProgress(readingText, rate, bytes, expectedBytes);
     }
   }
@@ -180,17 +190,17 @@ const SHORTEST_BAR = 6;
  */
 export function formatProgressBar({ text, short, done, total }: ProgressText, columns: number): string {
   const width = columns - 1;
-  const share = total === undefined ? undefined : total === 0 ? 1 : Math.min(1, done / total);
-  const percentage = share === undefined ? '' : `${Math.floor(share * 100)}% `;
+  const completedFraction = total === undefined ? undefined : total === 0 ? 1 : Math.min(1, done / total);
+  const percentage = completedFraction === undefined ? '' : `${Math.floor(completedFraction * 100)}% `;
   const shownText = [text, short].find((each) => percentage.length + each.length <= width);
   if (shownText === undefined) return short.slice(0, Math.max(0, width));
-  const bar = Math.min(LONGEST_BAR, width - percentage.length - shownText.length - '[] '.length);
-  if (share === undefined || bar < SHORTEST_BAR) return percentage + shownText;
-  const filledCells = Math.round(share * bar);
-  return `[${'#'.repeat(filledCells)}${'-'.repeat(bar - filledCells)}] ${percentage}${shownText}`;
+  const barWidth = Math.min(LONGEST_BAR, width - percentage.length - shownText.length - '[] '.length);
+  if (completedFraction === undefined || barWidth < SHORTEST_BAR) return percentage + shownText;
+  const filledCells = Math.round(completedFraction * barWidth);
+  return `[${'#'.repeat(filledCells)}${'-'.repeat(barWidth - filledCells)}] ${percentage}${shownText}`;
 }
 
-function formatAmount(bytes: number, expected: number | undefined): string {
+function formatBytesOfTotal(bytes: number, expected: number | undefined): string {
   return expected === undefined ? formatBytes(bytes) : `${formatBytes(bytes)} of ${formatBytes(expected)}`;
 }
 

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { Progress } from '@etcd-kloset/snapshot-io';
-import { indentContinuationLines, createSafeWriter, type LineStyler } from './escaping-writer.ts';
+import { indentContinuationLines, createEscapingWriter, type LineStyler } from './escaping-writer.ts';
 import { createBarDisplay, createLineDisplay, type ProgressDisplay } from './progress.ts';
 
 /** The output of a command. Results go to standard output, and everything else to standard error. */
@@ -70,9 +70,9 @@ export async function createReporter({
   quiet,
   adviseOnFailure = () => undefined,
 }: ReportOptions): Promise<Report> {
-  const [answers, words] = [createSafeWriter(stdout), createSafeWriter(stderr)];
+  const [stdoutWriter, stderrWriter] = [createEscapingWriter(stdout), createEscapingWriter(stderr)];
   const writeLine = (text: string): void => {
-    words.write(`${text}\n`);
+    stderrWriter.write(`${text}\n`);
   };
   const display = quiet ? undefined : await createProgressDisplay(stderr, writeLine);
   const printMessage = (text: string): void => {
@@ -81,8 +81,8 @@ export async function createReporter({
   };
   const printResult = (document: unknown, text: string): void => {
     display?.end();
-    if (json) answers.write(`${JSON.stringify(document)}\n`);
-    else if (text !== '') answers.write(`${text}\n`);
+    if (json) stdoutWriter.write(`${JSON.stringify(document)}\n`);
+    else if (text !== '') stdoutWriter.write(`${text}\n`);
   };
   return {
     json,
@@ -106,29 +106,29 @@ export async function createReporter({
         display?.end();
         if (json) {
           const documents = block.map((item) => JSON.stringify(document(item))).join(',\n');
-          answers.write(`${count === 0 ? '[' : ',\n'}${documents}`);
+          stdoutWriter.write(`${count === 0 ? '[' : ',\n'}${documents}`);
         } else {
-          if (count === 0 && head !== undefined) answers.write(`${head}\n`);
-          answers.write(`${block.map(text).join('\n')}\n`);
+          if (count === 0 && head !== undefined) stdoutWriter.write(`${head}\n`);
+          stdoutWriter.write(`${block.map(text).join('\n')}\n`);
         }
         count += block.length;
-        if (!(await waitForReader(stdout))) return count;
+        if (!(await waitForDrainAndCheckOpen(stdout))) return count;
       }
-      if (json) answers.write(count === 0 ? '[]\n' : ']\n');
+      if (json) stdoutWriter.write(count === 0 ? '[]\n' : ']\n');
       return count;
     },
     async pieces(pieces, styleOf) {
       display?.end();
       for await (const piece of pieces) {
-        answers.write(piece, json ? undefined : styleOf);
-        if (!(await waitForReader(stdout))) return;
+        stdoutWriter.write(piece, json ? undefined : styleOf);
+        if (!(await waitForDrainAndCheckOpen(stdout))) return;
       }
     },
     async data(bytes) {
       display?.end();
-      if (stdout.isTTY === true) answers.write(`${Buffer.from(bytes).toString()}\n`);
+      if (stdout.isTTY === true) stdoutWriter.write(`${Buffer.from(bytes).toString()}\n`);
       else stdout.write(bytes);
-      await waitForReader(stdout);
+      await waitForDrainAndCheckOpen(stdout);
     },
     adviseOnFailure,
     end: () => display?.end(),
@@ -139,7 +139,7 @@ export async function createReporter({
  * Waits for a slow reader, so that output does not pile up in memory. @returns whether the stream is still
  * open
  */
-async function waitForReader(
+async function waitForDrainAndCheckOpen(
   stream: NodeJS.WritableStream & { readonly writableNeedDrain?: boolean },
 ): Promise<boolean> {
   // `main.ts` reports stream errors.

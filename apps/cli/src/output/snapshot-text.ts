@@ -9,15 +9,17 @@ export function formatSnapshotTitle({ id, cluster }: SnapshotSummary): string {
 /**
  * Formats the result of a backup or an import.
  *
- * @param howDated where the time of an imported file came from
+ * @param timeSourceText where the time of an imported file came from
  */
-export function formatStoredSnapshot(summary: SnapshotSummary, howDated?: string): string {
+export function formatBackupOrImportResult(summary: SnapshotSummary, timeSourceText?: string): string {
   const { rows, bytes, chunks, durationMs } = summary;
   return [
     formatSnapshotTitle(summary),
     formatFields([
-      ...listContentFields(summary).map(([name, text]): [string, string | undefined] =>
-        name === 'time' && howDated !== undefined ? [name, `${text!}, ${howDated}`] : [name, text],
+      ...listSnapshotMetadataFields(summary).map(([name, text]): [string, string | undefined] =>
+        name === 'time' && timeSourceText !== undefined
+          ? [name, `${text!}, ${timeSourceText}`]
+          : [name, text],
       ),
       [
         'rows',
@@ -28,14 +30,14 @@ export function formatStoredSnapshot(summary: SnapshotSummary, howDated?: string
         'added',
         `${formatBytes(bytes.added)}, ${plural(chunks.new, 'new chunk')} of ${formatCount(chunks.total)}`,
       ],
-      ...hashFields(summary),
+      ...listHashFields(summary),
       ['took', formatDuration(durationMs)],
       ['proof', formatProof(summary)],
     ]),
   ].join('\n');
 }
 
-export function listContentFields({
+export function listSnapshotMetadataFields({
   time,
   revision,
   compactRevision,
@@ -64,15 +66,15 @@ export function listContentFields({
   ];
 }
 
-export function hashFields({
+export function listHashFields({
   statusHash,
   encoding,
   hashKV,
   etcd,
 }: SnapshotSummary): [string, string | undefined][] {
   const matchCount = hashKV.filter((answer) => answer.equal).length;
-  const voters = Math.max(hashKV.length, etcd.members.filter(({ learner }) => !learner).length);
-  const silentCount = voters - hashKV.length;
+  const voterCount = Math.max(hashKV.length, etcd.members.filter(({ learner }) => !learner).length);
+  const unansweredVoterCount = voterCount - hashKV.length;
   return [
     ['status hash', encoding === 'rows' ? formatHash(statusHash) : undefined],
     [
@@ -80,7 +82,7 @@ export function hashFields({
       // Behind a grpc-proxy the number of voters is unknown.
       hashKV.length === 0 || etcd.members.length === 0
         ? undefined
-        : `${matchCount} of ${plural(voters, 'voter')} ${matchCount === 1 ? 'has' : 'have'} the same HashKV${silentCount === 0 ? '' : `; ${silentCount} did not answer`}`,
+        : `${matchCount} of ${plural(voterCount, 'voter')} ${matchCount === 1 ? 'has' : 'have'} the same HashKV${unansweredVoterCount === 0 ? '' : `; ${unansweredVoterCount} did not answer`}`,
     ],
   ];
 }

@@ -1,6 +1,6 @@
 import { closeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { openPrivateFile, readFully, writeFully } from '@etcd-kloset/snapshot-io';
+import { openAnonymousTempFile, readFully, writeFully } from '@etcd-kloset/snapshot-io';
 
 /** Text beyond this many characters is moved to a temporary file. */
 const MAX_CHARACTERS_IN_MEMORY = 4 * 1024 * 1024;
@@ -23,7 +23,7 @@ export class TextBuffer {
     this.#text.push(text);
     this.#characters += text.length;
     if (this.#characters < MAX_CHARACTERS_IN_MEMORY) return;
-    this.#file ??= openPrivateFile(this.#folder);
+    this.#file ??= openAnonymousTempFile(this.#folder);
     const piece = Buffer.from(this.#text.join(''));
     writeFully(this.#file, piece, this.#size);
     this.#pieces.push(piece.length);

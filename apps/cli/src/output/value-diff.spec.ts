@@ -1,6 +1,6 @@
 import { parseObjectKey, createDecryptor } from '@etcd-kloset/kubernetes';
 import { decryptAndDecodeValue, type ReadValue } from '@etcd-kloset/inspect';
-import { diffValueLines, formatKeyName } from './value-diff.ts';
+import { diffValueLines, formatAsKubectlNameOrKey } from './value-diff.ts';
 
 const opener = createDecryptor([]);
 
@@ -94,5 +94,5 @@ it.each([
   ['/registry/configmaps/shop/a\nremoved pods/b', '/registry/configmaps/shop/a\\x0aremoved pods/b'],
   ['/app/a\u001b', '/app/a\\x1b'],
 ])('the key %j is displayed as %s', (key, name) => {
-  expect(formatKeyName(key, parseObjectKey(key, ['/registry/']))).toBe(name);
+  expect(formatAsKubectlNameOrKey(key, parseObjectKey(key, ['/registry/']))).toBe(name);
 });

@@ -24,13 +24,13 @@ interface ValueTextOptions {
  *
  * @param key the key's bytes as a Latin-1 string
  */
-export function formatKeyName(key: string, place: ObjectKey | undefined): string {
-  if (place?.name === undefined || !/^[ -~]*$/.test(key)) return formatKey(key);
-  const { namespace, name } = place;
-  return `${formatKind(place)}/${name}${namespace === undefined ? '' : ` -n ${namespace}`}`;
+export function formatAsKubectlNameOrKey(key: string, objectKey: ObjectKey | undefined): string {
+  if (objectKey?.name === undefined || !/^[ -~]*$/.test(key)) return formatKey(key);
+  const { namespace, name } = objectKey;
+  return `${formatResourceWithGroup(objectKey)}/${name}${namespace === undefined ? '' : ` -n ${namespace}`}`;
 }
 
-export function formatKind({ group = '', resource }: ObjectKey): string {
+export function formatResourceWithGroup({ group = '', resource }: ObjectKey): string {
   // A custom API group may reuse the name of a built-in resource, so its name is appended.
   const isBuiltInGroup = !group.includes('.') || group.endsWith('.k8s.io');
   return isBuiltInGroup ? resource : `${resource}.${group}`;
@@ -45,19 +45,19 @@ export function diffValueLines(
   after: ReadValue | undefined,
   options: ValueTextOptions = {},
 ): readonly string[] {
-  const [oldText, now] = formatBothValues(before, after, options);
-  if (oldText === now) return [];
-  if (oldText === undefined || now === undefined) {
+  const [oldText, newText] = formatBothValues(before, after, options);
+  if (oldText === newText) return [];
+  if (oldText === undefined || newText === undefined) {
     const sign = oldText === undefined ? '+' : '-';
-    return splitLines(oldText ?? now ?? '').map((line) => `${sign}${truncateAround(line, 0)}`);
+    return splitLines(oldText ?? newText ?? '').map((line) => `${sign}${truncateLineAroundOffset(line, 0)}`);
   }
-  const patch = structuredPatch('', '', oldText, now, '', '', { context: 3, timeout: DIFF_TIMEOUT_MS });
-  if (patch === undefined) return [...prefixLines('-', oldText), ...prefixLines('+', now)];
+  const patch = structuredPatch('', '', oldText, newText, '', '', { context: 3, timeout: DIFF_TIMEOUT_MS });
+  if (patch === undefined) return [...prefixLines('-', oldText), ...prefixLines('+', newText)];
   const isYaml = after?.content.is === 'object';
   return patch.hunks.flatMap(({ lines, newStart }) => {
     const firstChangedLine = newStart - 1 + lines.findIndex((line) => !line.startsWith(' '));
     const locationText = isYaml
-      ? findYamlPath(splitLines(now), firstChangedLine)
+      ? findYamlPath(splitLines(newText), firstChangedLine)
       : `line ${firstChangedLine + 1}`;
     return [locationText === '' ? '@@' : `@@ ${locationText}`, ...truncateLongLines(lines)];
   });
@@ -129,7 +129,7 @@ function splitLines(text: string): string[] {
 }
 
 function prefixLines(sign: string, text: string): string[] {
-  return splitLines(text).map((line) => sign + truncateAround(line, 0));
+  return splitLines(text).map((line) => sign + truncateLineAroundOffset(line, 0));
 }
 
 /** Returns the path of the YAML fields that enclose a line, such as `spec.template.spec`. */
@@ -151,26 +151,26 @@ function computeYamlDepth(line: string): number {
 }
 
 const MAX_LINE_LENGTH = 400;
-const BEFORE_CHANGE = 80;
+const CHARACTERS_BEFORE_CHANGE = 80;
 
 /** Truncates long lines to the part around their first difference. */
 function truncateLongLines(lines: readonly string[]): string[] {
   const removedLines: string[] = [];
-  const counterparts = new Map<number, string>();
+  const removedLineByAddedIndex = new Map<number, string>();
   let addedCount = 0;
   for (const [lineIndex, line] of lines.entries()) {
     if (line.startsWith('-')) removedLines.push(line);
-    else if (line.startsWith('+')) counterparts.set(lineIndex, removedLines[addedCount++] ?? '');
+    else if (line.startsWith('+')) removedLineByAddedIndex.set(lineIndex, removedLines[addedCount++] ?? '');
     else addedCount = removedLines.length = 0;
   }
   const changeOffsetByLine = new Map<string, number>();
-  for (const [lineIndex, otherLine] of counterparts) {
+  for (const [lineIndex, otherLine] of removedLineByAddedIndex) {
     const differenceOffset = findFirstDifference(lines[lineIndex]!, otherLine);
     changeOffsetByLine.set(lines[lineIndex]!, differenceOffset);
     changeOffsetByLine.set(otherLine, differenceOffset);
   }
   return lines.map(
-    (line) => line.slice(0, 1) + truncateAround(line.slice(1), changeOffsetByLine.get(line) ?? 0),
+    (line) => line.slice(0, 1) + truncateLineAroundOffset(line.slice(1), changeOffsetByLine.get(line) ?? 0),
   );
 }
 
@@ -180,9 +180,9 @@ function findFirstDifference(a: string, b: string): number {
   return offset - 1;
 }
 
-function truncateAround(line: string, change: number): string {
+function truncateLineAroundOffset(line: string, changeOffset: number): string {
   if (line.length <= MAX_LINE_LENGTH) return line;
-  const startOffset = Math.max(0, change - BEFORE_CHANGE);
+  const startOffset = Math.max(0, changeOffset - CHARACTERS_BEFORE_CHANGE);
   const part = line.slice(startOffset, startOffset + MAX_LINE_LENGTH).toWellFormed();
   return `${startOffset > 0 ? '…' : ''}${part}… (${line.length} characters)`;
 }

@@ -1,7 +1,13 @@
 import { allCommands, helpSections, shownCommands } from '../commands/all-commands.ts';
 import { type CommandDefinition } from '../commands/command.ts';
 import { EXIT_CODES } from '../commands/exit-codes.ts';
-import { describeCommand, describeOption, formatExamples, groupHeading, sortByGroup } from '../help.ts';
+import {
+  describeCommand,
+  describeOption,
+  formatExamples,
+  formatOptionGroupHeading,
+  sortByGroup,
+} from '../help.ts';
 import { toFlagName, type Option, OPTION_GROUPS, toVariableName } from '../options/option.ts';
 import { PROGRAM } from '../version.ts';
 import { isThawOutput, type JsonOutput } from './json-outputs.ts';
@@ -45,7 +51,7 @@ export function renderCliReference(outputs: JsonOutputs): string {
     ...helpSections,
     'Other commands': shownCommands.filter((each) => !listedCommands.has(each)),
   };
-  const thaw = [...outputs.values()].flat().find(isThawOutput)!.shape.fields!.get('thaw')!.shape;
+  const thawShape = [...outputs.values()].flat().find(isThawOutput)!.shape.fields!.get('thaw')!.shape;
   return [
     INTRODUCTION,
     formatMarkdownTable(
@@ -60,7 +66,7 @@ export function renderCliReference(outputs: JsonOutputs): string {
     ]),
     '## Shared options',
     ...OPTION_GROUPS.flatMap((group) => [
-      `### ${groupHeading(group)}`,
+      `### ${formatOptionGroupHeading(group)}`,
       formatOptionTable([...sharedOptions].filter(([, option]) => option.group === group)),
     ]),
     VARIABLES,
@@ -68,7 +74,7 @@ export function renderCliReference(outputs: JsonOutputs): string {
     formatMarkdownTable(['Code', 'Meaning'], EXIT_CODES),
     JSON_RULES,
     'Commands that read from cold storage describe the retrieval with this type:',
-    formatCodeBlock('ts', `type Thaw = ${formatShape(thaw)};`),
+    formatCodeBlock('ts', `type Thaw = ${formatShape(thawShape)};`),
     ...renderFormerNames(),
   ].join('\n\n');
 }
@@ -106,7 +112,7 @@ function renderCommand(
       const optionsSuffix = isWholeGroup
         ? ''
         : ` (${options.map(([key]) => formatInlineCode(toFlagName(key))).join(', ')})`;
-      return `${formatHeadingLink(group!, groupHeading(group))}${optionsSuffix}`;
+      return `${formatHeadingLink(group!, formatOptionGroupHeading(group))}${optionsSuffix}`;
     },
   );
   return [
@@ -125,11 +131,11 @@ function renderCommand(
     ...(ownOptions.length === 0 ? [] : [formatOptionTable(ownOptions)]),
     ...(groups.length === 0 ? [] : [`Shared options: ${groups.join(', ')}.`]),
     formatCodeBlock('sh', formatExamples(command, '')),
-    ...('json' in command.options ? [renderOutputs(command.name, outputs)] : []),
+    ...('json' in command.options ? [renderJsonOutputTypes(command.name, outputs)] : []),
   ];
 }
 
-function renderOutputs(command: string, outputs: readonly JsonOutput[]): string {
+function renderJsonOutputTypes(command: string, outputs: readonly JsonOutput[]): string {
   if (outputs.length === 0) throw new Error(`no --json output was found for ${command}`);
   const types = outputs.map((output) => {
     const { when, shape } = output;

@@ -27,11 +27,14 @@ export function findJsonOutputs(root: string): ReadonlyMap<string, readonly Json
   for (const file of program.getSourceFiles()) {
     if (path.dirname(file.fileName) !== path.join(source, 'commands')) continue;
     for (const definition of listDescendants(file).filter(ts.isObjectLiteralExpression)) {
-      const [name, load] = [findProperty(definition, 'name'), findProperty(definition, 'load')];
+      const [name, load] = [
+        findPropertyInitializer(definition, 'name'),
+        findPropertyInitializer(definition, 'load'),
+      ];
       if (name === undefined || load === undefined || !ts.isStringLiteral(name)) continue;
       outputs.set(
         name.text,
-        collectOutputs(
+        collectJsonOutputs(
           findReachableNodes(load, checker, [source, path.join(root, 'libs/recover/src')]),
           checker,
         ),
@@ -68,7 +71,10 @@ function listDescendants(node: ts.Node, descendants: ts.Node[] = []): ts.Node[] 
   return descendants;
 }
 
-function findProperty({ properties }: ts.ObjectLiteralExpression, name: string): ts.Expression | undefined {
+function findPropertyInitializer(
+  { properties }: ts.ObjectLiteralExpression,
+  name: string,
+): ts.Expression | undefined {
   return properties.filter(ts.isPropertyAssignment).find((each) => each.name.getText() === name)?.initializer;
 }
 
@@ -79,7 +85,7 @@ function findReachableNodes(start: ts.Node, checker: ts.TypeChecker, folders: re
   for (const declaration of declarations) {
     const nodes = listDescendants(declaration);
     reachableNodes.push(...nodes);
-    for (const symbol of findReferences(nodes, checker)) {
+    for (const symbol of findReferencedSymbols(nodes, checker)) {
       const target = (symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol)
         .valueDeclaration;
       if (
@@ -94,7 +100,7 @@ function findReachableNodes(start: ts.Node, checker: ts.TypeChecker, folders: re
   return reachableNodes;
 }
 
-function findReferences(nodes: readonly ts.Node[], checker: ts.TypeChecker): ts.Symbol[] {
+function findReferencedSymbols(nodes: readonly ts.Node[], checker: ts.TypeChecker): ts.Symbol[] {
   const identifiers = nodes.filter(ts.isIdentifier);
   const names = new Set(identifiers.map(({ text }) => text));
   const directReferences = identifiers
@@ -115,7 +121,7 @@ function isPropertyName(node: ts.Identifier): boolean {
   return (ts.isPropertyAccessExpression(parent) || ts.isPropertyAssignment(parent)) && parent.name === node;
 }
 
-function collectOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): JsonOutput[] {
+function collectJsonOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): JsonOutput[] {
   const outputs: JsonOutput[] = [];
   const streamedShape = createEmptyShape();
   const thawFields = createEmptyShape();
@@ -148,11 +154,11 @@ function collectOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): Jso
     } else if (ts.isCallExpression(node) && node.expression.getText() === 'confirmPlan') {
       if (node.arguments[2] !== undefined) addTypeToShape(planFields, node.arguments[2]);
     } else if (ts.isObjectLiteralExpression(node)) {
-      const document = findProperty(node, 'document');
+      const document = findPropertyInitializer(node, 'document');
       if (document === undefined) continue;
-      if (findProperty(node, 'subject') !== undefined) addTypeToShape(thawFields, document);
-      else if (findProperty(node, 'text') !== undefined)
-        addTypeToShape(findShapeAtPath(streamedShape, '[]'), document, getReturnType(document));
+      if (findPropertyInitializer(node, 'subject') !== undefined) addTypeToShape(thawFields, document);
+      else if (findPropertyInitializer(node, 'text') !== undefined)
+        addTypeToShape(getOrCreateShapeAtPath(streamedShape, '[]'), document, getReturnType(document));
     } else if (ts.isFunctionDeclaration(node)) {
       const jsonPath = /@json (\S+)/.exec(getLeadingComments(node))?.[1];
       if (jsonPath !== undefined) taggedNodes.push([jsonPath, node]);
@@ -160,7 +166,7 @@ function collectOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): Jso
   }
   // Shorter JSON paths come first, so that the shape of a document is added before those of its nested parts.
   for (const [jsonPath, node] of taggedNodes.sort(([a], [b]) => a.length - b.length))
-    addTypeToShape(findShapeAtPath(streamedShape, jsonPath), node, getReturnType(node));
+    addTypeToShape(getOrCreateShapeAtPath(streamedShape, jsonPath), node, getReturnType(node));
   for (const [marker, extraFields] of [
     ['thaw', thawFields],
     ['plan', planFields],
@@ -182,7 +188,7 @@ function getLeadingComments(node: ts.Node): string {
 }
 
 /** Returns the part of a document that a `@json` tag describes: `.` for the document, `[]` or `.field[]` for array items. */
-function findShapeAtPath(document: JsonShape, at: string): JsonShape {
+function getOrCreateShapeAtPath(document: JsonShape, at: string): JsonShape {
   if (at === '.') return document;
   if (at === '[]') return (document.items ??= createEmptyShape());
   const items = createEmptyShape();

@@ -55,9 +55,9 @@ function describeScalar(type: ts.Type, checker: ts.TypeChecker): string | undefi
 
 /** A field is optional unless every object that is merged into the shape has it. */
 function mergeObjectIntoShape(shape: JsonShape, type: ts.Type, checker: ts.TypeChecker): void {
-  const isFirst = shape.fields === undefined;
+  const isFirstMergedObject = shape.fields === undefined;
   const fields = (shape.fields ??= new Map<string, JsonField>());
-  const presentNames = new Set<string>();
+  const requiredFieldNames = new Set<string>();
   for (const property of checker.getPropertiesOfType(type)) {
     const value = checker.getTypeOfSymbol(property);
     // JSON.stringify omits undefined values.
@@ -66,12 +66,15 @@ function mergeObjectIntoShape(shape: JsonShape, type: ts.Type, checker: ts.TypeC
       ({ flags }) => flags & (ts.TypeFlags.Undefined | ts.TypeFlags.Never),
     ).length;
     if (undefinedCount === members.length) continue;
-    const field = fields.get(property.name) ?? { shape: createEmptyShape(), isOptional: !isFirst };
+    const field = fields.get(property.name) ?? {
+      shape: createEmptyShape(),
+      isOptional: !isFirstMergedObject,
+    };
     fields.set(property.name, field);
-    if (undefinedCount === 0) presentNames.add(property.name);
+    if (undefinedCount === 0) requiredFieldNames.add(property.name);
     mergeTypeIntoShape(field.shape, value, checker);
   }
-  for (const [name, field] of fields) field.isOptional ||= !presentNames.has(name);
+  for (const [name, field] of fields) field.isOptional ||= !requiredFieldNames.has(name);
 }
 
 /** Lists the path of every field, such as `.rows.total` or `.clusters[].cluster`. */
@@ -93,7 +96,7 @@ export function formatShape(shape: JsonShape): string {
 
 function formatUnionMembers({ scalars, fields, items, values }: JsonShape): string[] {
   if (scalars.has('unknown')) return ['unknown'];
-  const isOpenEnded = scalars.size > MAX_LITERALS;
+  const hasTooManyLiterals = scalars.size > MAX_LITERALS;
   const isCoveredByWiderType = (scalar: string): boolean =>
     scalar === 'null' ||
     (scalar.startsWith('"') && scalars.has('string')) ||
@@ -108,7 +111,7 @@ function formatUnionMembers({ scalars, fields, items, values }: JsonShape): stri
     ...new Set(
       [...scalars]
         .filter((scalar) => !isCoveredByWiderType(scalar))
-        .map((scalar) => (isOpenEnded && scalar.startsWith('"') ? 'string' : scalar))
+        .map((scalar) => (hasTooManyLiterals && scalar.startsWith('"') ? 'string' : scalar))
         .sort(),
     ),
     ...(fields === undefined || (members.length === 0 && values !== undefined)

@@ -14,7 +14,9 @@ export const ROOT = path.resolve(import.meta.dirname, '../../../..');
 export const PAGE = path.join(ROOT, 'docs/reference/cli.md');
 export const COMMAND_TYPES = path.join(ROOT, 'libs/errors/src/commands/command-options.ts');
 
-export async function generatePage(outputs: ReadonlyMap<string, readonly JsonOutput[]>): Promise<string> {
+export async function generateCliReferencePage(
+  outputs: ReadonlyMap<string, readonly JsonOutput[]>,
+): Promise<string> {
   return format(renderCliReference(outputs), { ...(await resolveConfig(PAGE)), parser: 'markdown' });
 }
 
@@ -24,5 +26,5 @@ export async function generateCommandTypes(): Promise<string> {
 
 if (import.meta.main) {
   writeFileSync(COMMAND_TYPES, await generateCommandTypes());
-  writeFileSync(PAGE, await generatePage(findJsonOutputs(ROOT)));
+  writeFileSync(PAGE, await generateCliReferencePage(findJsonOutputs(ROOT)));
 }

@@ -3,12 +3,12 @@ import { compareWithReleased } from '@etcd-kloset/testing';
 import { allCommands } from '../commands/all-commands.ts';
 import { findJsonOutputs } from './json-outputs.ts';
 import { listFieldPaths } from './json-shape.ts';
-import { COMMAND_TYPES, generateCommandTypes, generatePage, PAGE, ROOT } from './publish.ts';
+import { COMMAND_TYPES, generateCommandTypes, generateCliReferencePage, PAGE, ROOT } from './publish.ts';
 
 const outputs = findJsonOutputs(ROOT);
 
 it('docs/reference/cli.md is up to date (if not, run `npx node apps/cli/src/reference/publish.ts`)', async () => {
-  expect(readFileSync(PAGE, 'utf8')).toBe(await generatePage(outputs));
+  expect(readFileSync(PAGE, 'utf8')).toBe(await generateCliReferencePage(outputs));
 });
 
 it('the types of suggestCommand are up to date (if not, run `npx node apps/cli/src/reference/publish.ts`)', async () => {

@@ -5,24 +5,24 @@ import { type FillVolumeTask } from '@etcd-kloset/kubernetes';
 import { isConnectionSettingsError } from '@etcd-kloset/recover';
 import {
   type AuthState,
-  hasLiveUsers,
-  isRejectedUser,
+  matchesLiveAuthRevision,
+  isAuthOrPermissionError,
   readFileAuthState,
   readLiveAuthState,
 } from '@etcd-kloset/restore';
 import { compare } from 'bcryptjs';
 import { CliError } from '../cli-error.ts';
 
-const OTHER_CREDENTIALS = 'in into.tls and into.auth of a new RestoreRun.';
+const WHERE_TO_SET_CREDENTIALS = 'in into.tls and into.auth of a new RestoreRun.';
 
 /**
  * Compares the authentication state in the downloaded database with that of the live cluster, and with the credentials
- * that will verify the restored cluster. The Job runs next to etcd,
- * so this also protects a destination that the API cannot reach. An etcd that is down is no reason to stop.
+ * that will verify the restored cluster. The Job runs next to etcd, so this also protects a destination that the API
+ * cannot reach. An etcd that is down is no reason to stop.
  *
  * @throws CliError `restore-job.no-access`, `restore-job.other-users`
  */
-export async function checkAuthentication(
+export async function requireCompatibleRestoredAuth(
   file: string,
   connection: EtcdConnection,
   users: FillVolumeTask['users'],
@@ -34,9 +34,9 @@ export async function checkAuthentication(
   const error = 'error' in liveAuthState ? liveAuthState.error : undefined;
   // A certificate error would recur after the restore, so it fails now. A rejected user does not, because the restored
   // cluster may have different users.
-  if (error !== undefined && !isRejectedUser(error) && isConnectionSettingsError(error)) {
+  if (error !== undefined && !isAuthOrPermissionError(error) && isConnectionSettingsError(error)) {
     throw new CliError('restore-job.no-access', error.message, {
-      advice: `Give credentials that this etcd accepts ${OTHER_CREDENTIALS}`,
+      advice: `Give credentials that this etcd accepts ${WHERE_TO_SET_CREDENTIALS}`,
       cause: error,
     });
   }
@@ -46,11 +46,11 @@ export async function checkAuthentication(
         'Back this etcd up with a BackupTarget, so that its users can be kept. To turn authentication off, set into.users to None.',
     });
   }
-  if (restoredAuthState.enabled) await requireRootUser(restoredAuthState, connection);
+  if (restoredAuthState.enabled) await requireCredentialsWithRootRole(restoredAuthState, connection);
   if (
     liveAuthState.status === 'enabled' &&
     users === 'current' &&
-    !hasLiveUsers(restoredAuthState, liveAuthState)
+    !matchesLiveAuthRevision(restoredAuthState, liveAuthState)
   ) {
     throw new CliError(
       'restore-job.other-users',
@@ -64,12 +64,15 @@ export async function checkAuthentication(
 }
 
 /** etcd lets only the role `root` read the hashes that verify the cluster. */
-async function requireRootUser({ users }: AuthState, { auth, tls }: EtcdConnection): Promise<void> {
+async function requireCredentialsWithRootRole(
+  { users }: AuthState,
+  { auth, tls }: EtcdConnection,
+): Promise<void> {
   const name = auth?.user ?? (await readCommonName(tls?.certFile));
   const user = users.find((each) => each.name === name);
   const noAccessError = (reason: string): CliError =>
     new CliError('restore-job.no-access', `the restored etcd would reject the run’s credentials: ${reason}`, {
-      advice: `Give credentials of a user with the role root, as they were at the snapshot in the plan’s line Users, ${OTHER_CREDENTIALS}`,
+      advice: `Give credentials of a user with the role root, as they were at the snapshot in the plan’s line Users, ${WHERE_TO_SET_CREDENTIALS}`,
     });
   if (name === undefined) throw noAccessError('authentication is enabled, and no user is given');
   if (user?.roles.includes('root') !== true)

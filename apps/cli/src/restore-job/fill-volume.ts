@@ -2,30 +2,34 @@ import { chmod, mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { type FillVolumeTask } from '@etcd-kloset/kubernetes';
 import { planFileRestore, restoreFileToDataDir } from '@etcd-kloset/restore';
-import { checkAuthentication } from './check-authentication.ts';
+import { requireCompatibleRestoredAuth } from './check-authentication.ts';
 import { downloadWithTicket } from './download-with-ticket.ts';
-import { type JobContext, toConnection } from './job-context.ts';
+import { type JobContext, loadEtcdConnectionSettings } from './job-context.ts';
 
 /** Creates a member's data directory. A volume that already holds data is refused, not overwritten. */
-export async function fillVolume(task: FillVolumeTask, context: JobContext): Promise<string> {
+export async function restoreDataDirIntoVolume(task: FillVolumeTask, context: JobContext): Promise<string> {
   const { report, signal } = context;
   const createdFolder = await mkdir(task.dataDir, { recursive: true, mode: 0o700 });
   // Set the modes of the new folders now: a retry of the Job could not tell them from folders that the volume already had.
-  if (task.shareFiles && createdFolder !== undefined) await shareWithGroup(createdFolder);
+  if (task.shareFiles && createdFolder !== undefined) await makeGroupWritableRecursively(createdFolder);
   const plan = await planFileRestore({ ...task, signal });
   const file = await downloadWithTicket(task.source, context);
-  await checkAuthentication(file, { ...(await toConnection(task.etcd, context)), signal }, task.users);
+  await requireCompatibleRestoredAuth(
+    file,
+    { ...(await loadEtcdConnectionSettings(task.etcd, context)), signal },
+    task.users,
+  );
   await restoreFileToDataDir({ file, hasChecksum: true }, plan, {
     note: report.note,
     warn: report.warn,
     signal,
   });
-  if (task.shareFiles) await shareWithGroup(path.join(task.dataDir, 'member'));
+  if (task.shareFiles) await makeGroupWritableRecursively(path.join(task.dataDir, 'member'));
   return `${plan.tool.program} ${plan.tool.version} created the data directory of ${task.name}`;
 }
 
 /** Sets the modes that the kubelet gives the files of a pod with `fsGroup`. New files inherit the group from their folder. */
-async function shareWithGroup(folder: string): Promise<void> {
+async function makeGroupWritableRecursively(folder: string): Promise<void> {
   await chmod(folder, 0o2770);
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true }))
     await chmod(path.join(entry.parentPath, entry.name), entry.isDirectory() ? 0o2770 : 0o660);

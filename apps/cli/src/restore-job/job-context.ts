@@ -8,7 +8,7 @@ export interface JobContext {
   readonly signal: AbortSignal;
 }
 
-export async function toConnection(
+export async function loadEtcdConnectionSettings(
   { auth, ...rest }: EtcdAccess,
   { report }: JobContext,
 ): Promise<EtcdConnection> {

@@ -3,7 +3,7 @@ import { type ReplacePrefixTask } from '@etcd-kloset/kubernetes';
 import { CliError } from '../cli-error.ts';
 import { plural } from '../output/format.ts';
 import { downloadWithTicket } from './download-with-ticket.ts';
-import { type JobContext, toConnection } from './job-context.ts';
+import { type JobContext, loadEtcdConnectionSettings } from './job-context.ts';
 
 /** @throws CliError `restore-job.not-verified` unless the tenant's keys end up equal to the restore point */
 export async function restoreTenant(
@@ -18,7 +18,7 @@ export async function restoreTenant(
   const options = { dryRun: mode === 'check', signal: context.signal };
   const { written, differing } = await replacePrefix(
     file,
-    await toConnection(etcd, context),
+    await loadEtcdConnectionSettings(etcd, context),
     Buffer.from(prefix),
     options,
   );

@@ -1,10 +1,10 @@
 import { connectEtcd, type EtcdConnection, EtcdError } from '@etcd-kloset/etcd';
 import { type VerifyClusterTask } from '@etcd-kloset/kubernetes';
-import { disarmRestoredAlarms, compareMembers } from '@etcd-kloset/recover';
-import { computeClusterId, isRejectedUser, parseInitialCluster } from '@etcd-kloset/restore';
+import { disarmRestoredAlarms, checkVotersHealthAndHashes } from '@etcd-kloset/recover';
+import { computeClusterId, isAuthOrPermissionError, parseInitialCluster } from '@etcd-kloset/restore';
 import { pollUntil } from '@etcd-kloset/timing';
 import { CliError } from '../cli-error.ts';
-import { type JobContext, toConnection } from './job-context.ts';
+import { type JobContext, loadEtcdConnectionSettings } from './job-context.ts';
 
 const RETRY_DELAY_MS = 500;
 /** Members are still starting, so a short timeout and another attempt are faster than waiting. */
@@ -21,11 +21,11 @@ type Verdict = { readonly status: 'passed' | 'pending' | 'failed'; readonly deta
 export async function verifyRestoredCluster(task: VerifyClusterTask, context: JobContext): Promise<string> {
   const { signal } = context;
   const timeouts = { dialTimeoutMs: CALL_TIMEOUT_MS, commandTimeoutMs: CALL_TIMEOUT_MS };
-  const connection = { ...(await toConnection(task.etcd, context)), ...timeouts, signal };
+  const connection = { ...(await loadEtcdConnectionSettings(task.etcd, context)), ...timeouts, signal };
   let verdict!: Verdict;
   const isDecided = async (): Promise<boolean> => {
     verdict = await checkRestoredClusterOnce(task, connection, context).catch((error: unknown) =>
-      toVerdict(error, signal),
+      toVerdictOrRethrow(error, signal),
     );
     return verdict.status !== 'pending';
   };
@@ -42,9 +42,9 @@ export async function verifyRestoredCluster(task: VerifyClusterTask, context: Jo
 }
 
 /** Rethrows an error that says nothing about the restored cluster. */
-function toVerdict(error: unknown, signal: AbortSignal): Verdict {
+function toVerdictOrRethrow(error: unknown, signal: AbortSignal): Verdict {
   if (!(error instanceof EtcdError) || signal.aborted) throw error;
-  if (isRejectedUser(error)) {
+  if (isAuthOrPermissionError(error)) {
     throw new CliError('restore-job.no-access', error.message, {
       advice:
         'Give credentials that the restored etcd accepts in into.tls and into.auth of a new RestoreRun.',
@@ -60,13 +60,13 @@ async function checkRestoredClusterOnce(
   { report }: JobContext,
 ): Promise<Verdict> {
   const plannedMembers = parseInitialCluster(initialCluster);
-  const clusterId = computeClusterId(plannedMembers, initialClusterToken);
+  const expectedClusterId = computeClusterId(plannedMembers, initialClusterToken);
   const client = await connectEtcd(connection);
   try {
-    if (client.clusterId !== clusterId)
+    if (client.clusterId !== expectedClusterId)
       return {
         status: 'failed',
-        detail: `etcd has the cluster id ${client.clusterId} instead of ${clusterId}`,
+        detail: `etcd has the cluster id ${client.clusterId} instead of ${expectedClusterId}`,
       };
     await client.linearizableRevision();
     const members = await client.members();
@@ -77,7 +77,7 @@ async function checkRestoredClusterOnce(
       return { status: 'pending', detail: `etcd has the members ${names!} instead of ${plannedNames!}` };
     const alarms = (await client.alarms()).map(({ type }) => type);
     await disarmRestoredAlarms(client, members, alarms, report);
-    const { status, detail } = await compareMembers(client, members[0]!.name);
+    const { status, detail } = await checkVotersHealthAndHashes(client, members[0]!.name);
     return { status: status === 'passed' ? 'passed' : 'pending', detail };
   } finally {
     client.close();

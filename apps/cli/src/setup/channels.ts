@@ -1,5 +1,5 @@
 import {
-  configurationFrom,
+  buildConfigurationFromObject,
   listChannelSettings,
   loadConfiguration,
 } from '@etcd-kloset/platform/configuration';
@@ -14,20 +14,21 @@ const HEARTBEAT = 'heartbeat';
  *
  * @param installed undefined if `setup` has not run before
  */
-export async function planChannels(
+export async function planNotificationChannels(
   { options, ask }: Pick<Session, 'options' | 'ask'>,
   installed: readonly HostChannel[] | undefined,
 ): Promise<HostChannel[]> {
-  const isMissing = installed === undefined && options.notify === undefined && options.yes !== true;
+  const shouldAskForHeartbeat =
+    installed === undefined && options.notify === undefined && options.yes !== true;
   const url =
     options.heartbeat ??
-    (isMissing
+    (shouldAskForHeartbeat
       ? (await ask?.('Heartbeat URL, such as https://hc-ping.com/UUID (empty for none): '))?.trim()
       : undefined);
   const channels = [
     ...(installed ?? []).filter(({ name }) => options.notify === undefined || name === HEARTBEAT),
     ...(options.notify === undefined ? [] : readChannels(options.notify)),
-    ...(url ? createHeartbeat(url) : []),
+    ...(url ? createHeartbeatChannel(url) : []),
   ];
   return [...new Map(channels.map((channel) => [channel.name, channel])).values()];
 }
@@ -38,12 +39,14 @@ function readChannels(file: string): HostChannel[] {
   throw new UsageError(`${file} has no webhook.`, 'List the channels below `webhooks`.');
 }
 
-function createHeartbeat(url: string): HostChannel[] {
+function createHeartbeatChannel(url: string): HostChannel[] {
   if (!/^https?:\/\//.test(url))
     throw new UsageError('The heartbeat URL does not begin with https:// or http://.');
   // The operator has typed the address, so it may be a private one.
   return toHostChannels(
-    configurationFrom({ webhooks: [{ name: HEARTBEAT, format: 'heartbeat', url, allowPrivate: true }] }),
+    buildConfigurationFromObject({
+      webhooks: [{ name: HEARTBEAT, format: 'heartbeat', url, allowPrivate: true }],
+    }),
   );
 }
 

@@ -3,8 +3,8 @@ import { formatNameList, isKlosetError } from '@etcd-kloset/errors';
 import { type Check, runOnAll } from '@etcd-kloset/recover';
 import { type HostRole } from '../host/host-settings.ts';
 import { type Host, type Session } from './hosts.ts';
-import { listOtherMembers } from './plan.ts';
-import { listTasks, listUnitNames, getTriggerName } from './units.ts';
+import { listMembersNotAmongHosts } from './plan.ts';
+import { listTasks, listUnitNames, getUnitNameToEnable } from './units.ts';
 
 export type SetupCheck = Check<
   | 'hosts'
@@ -53,11 +53,11 @@ export async function checkInstallation(session: Session, hosts: readonly Host[]
       ...warnings.filter((each) => each !== false),
     ];
   });
-  return [...(await checkMembers(session, hosts)), ...checks.flat()];
+  return [...(await checkHostsReachEtcd(session, hosts)), ...checks.flat()];
 }
 
 /** Each host must reach etcd, because any of them may have to take over. */
-async function checkMembers(session: Session, hosts: readonly Host[]): Promise<SetupCheck[]> {
+async function checkHostsReachEtcd(session: Session, hosts: readonly Host[]): Promise<SetupCheck[]> {
   const failures: SetupCheck[] = [];
   const memberHosts = hosts.filter(({ settings }) => settings?.role === 'member');
   const members = await runOnAll(session, memberHosts, ({ run }) =>
@@ -66,7 +66,7 @@ async function checkMembers(session: Session, hosts: readonly Host[]): Promise<S
       return undefined;
     }),
   );
-  const otherMembers = listOtherMembers(members);
+  const otherMembers = listMembersNotAmongHosts(members);
   if (failures.length > 0 || otherMembers.length === 0) return failures;
   return [
     {
@@ -78,10 +78,10 @@ async function checkMembers(session: Session, hosts: readonly Host[]): Promise<S
 }
 
 export async function checkUnits({ name, run }: Host, role: HostRole): Promise<SetupCheck> {
-  const triggers = listTasks(role).map(getTriggerName);
+  const expectedEnabledUnits = listTasks(role).map(getUnitNameToEnable);
   const faults = (await run.readUnitStates(listUnitNames(role))).flatMap((unit) => {
     if (unit.hasFailed) return `${unit.name} has failed`;
-    if (!triggers.includes(unit.name)) return [];
+    if (!expectedEnabledUnits.includes(unit.name)) return [];
     return !unit.isActive
       ? `${unit.name} is not active`
       : !unit.isEnabled

@@ -4,10 +4,15 @@ import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { buildS3Policy, type S3Policy } from '@etcd-kloset/storage/s3-access';
 import { CliError } from '../cli-error.ts';
-import { requireYes } from '../output/confirmation.ts';
+import { requireUserConfirmation } from '../output/confirmation.ts';
 import { type Session } from './hosts.ts';
-import { isConfigured, listOtherMembers, type Plan, type PlannedHost } from './plan.ts';
-import { describeExposure, describeLock, mayHostsPrune, needsConsentToDelete } from './protection.ts';
+import { hasStoreConfigured, listMembersNotAmongHosts, type Plan, type PlannedHost } from './plan.ts';
+import {
+  describeRiskWithoutObjectLock,
+  describeLock,
+  mayHostsPrune,
+  needsConsentToDelete,
+} from './protection.ts';
 
 /**
  * @returns the plan with the operator's answers
@@ -17,17 +22,17 @@ export async function confirmPlan(session: Session, proposed: Plan): Promise<Pla
   const plan = needsConsentToDelete(proposed.protection)
     ? await requireConsentToDelete(session, proposed)
     : proposed;
-  await requireYes(session, formatPlan(plan), 'setup.not-agreed');
+  await requireUserConfirmation(session, formatPlan(plan), 'setup.not-agreed');
   return plan;
 }
 
 /** `--yes` does not give this consent, because it was typed before the risk was known. */
 async function requireConsentToDelete({ options, report, ask }: Session, plan: Plan): Promise<Plan> {
-  report.explain(describeExposure(plan.protection, detectStorageKind(plan.address)!));
+  report.explain(describeRiskWithoutObjectLock(plan.protection, detectStorageKind(plan.address)!));
   const answer = options.yes === true ? undefined : await ask?.('Let the hosts delete backups? Type yes: ');
   if (answer?.trim().toLowerCase() === 'yes')
     return { ...plan, protection: { ...plan.protection, isDeleteAllowed: true } };
-  const policy = findHostPolicy(plan);
+  const policy = buildHostS3Policy(plan);
   throw new CliError(
     'setup.not-agreed',
     "the hosts' credentials could delete backups that no lock protects",
@@ -46,7 +51,7 @@ async function requireConsentToDelete({ options, report, ask }: Session, plan: P
 }
 
 /** The least-privilege policy for the hosts' credentials. Only S3 has one. */
-export function findHostPolicy({ address, protection }: Plan): S3Policy | undefined {
+export function buildHostS3Policy({ address, protection }: Plan): S3Policy | undefined {
   if (detectStorageKind(address) !== 's3') return undefined;
   return buildS3Policy(address, { locks: protection.lock !== undefined, deletes: mayHostsPrune(protection) });
 }
@@ -58,7 +63,12 @@ export function formatPolicy({ Version, Statement }: S3Policy): string {
 }
 
 /** The command that installs retention on another machine, if the hosts do not apply it. */
-export function findRetentionCommand({ address, cluster, protection, retention }: Plan): string | undefined {
+export function suggestRetentionSetupCommand({
+  address,
+  cluster,
+  protection,
+  retention,
+}: Plan): string | undefined {
   if (mayHostsPrune(protection)) return undefined;
   const options = { retentionOnly: true, ssh: 'MACHINE', store: toPortableAddress(address), cluster };
   return `${suggestCommand('setup', [], options)} ${retention.join(' ')}`;
@@ -67,10 +77,10 @@ export function findRetentionCommand({ address, cluster, protection, retention }
 function formatPlan(plan: Plan): string {
   const { role, hosts, address, survey, cluster, protection, retention, channels } = plan;
   const generatedFiles = survey.newOwners.flatMap((owner) => (owner.kind === 'identity' ? owner.file : []));
-  const otherMembers = listOtherMembers(hosts.map(({ member }) => member));
+  const otherMembers = listMembersNotAmongHosts(hosts.map(({ member }) => member));
   const clusterState = survey.clusters.includes(cluster ?? '') ? 'its backups continue' : 'new in the store';
   const interval = hosts[0]!.interval === undefined ? '' : ` every ${hosts[0]!.interval}`;
-  const origins = {
+  const credentialOriginLabels = {
     kept: 'those that the hosts have',
     given: 'those of --host-credentials',
     'this machine': "a copy of this machine's",
@@ -81,7 +91,7 @@ function formatPlan(plan: Plan): string {
       ['store', `${toPortableAddress(address)} (${survey.bundle === undefined ? 'new' : 'exists'})`],
       ['cluster', role === 'retention' ? (cluster ?? 'all') : `${cluster!} (${clusterState})`],
       ['owner key', generatedFiles.length === 0 ? undefined : `${formatNameList(generatedFiles)} (new)`],
-      ...hosts.map((host): [string, string] => [host.name, describeHost(host, plan)]),
+      ...hosts.map((host): [string, string] => [host.name, describePlannedHostChanges(host, plan)]),
       [
         'left out',
         otherMembers.length === 0
@@ -104,20 +114,20 @@ function formatPlan(plan: Plan): string {
         'protection',
         protection.lock === undefined ? 'none: the store has no Object Lock' : describeLock(protection.lock),
       ],
-      ['credentials', origins[hosts[0]!.access.origin]],
+      ['credentials', credentialOriginLabels[hosts[0]!.access.origin]],
       ['notify', channels.length === 0 ? 'nobody' : formatNameList(channels.map(({ name }) => name))],
     ]),
     '',
   ].join('\n');
 }
 
-function describeHost(host: PlannedHost, { address, cluster }: Plan): string {
+function describePlannedHostChanges(host: PlannedHost, { address, cluster }: Plan): string {
   const { member, program, variables, settings } = host;
   const [oldStore, oldCluster] = [variables['ETCD_KLOSET_STORE'], variables['ETCD_KLOSET_CLUSTER']];
   return [
     member && `${member.kind} member ${member.name}`,
     { missing: 'install the program', different: 'replace the program', current: undefined }[program.state],
-    !isConfigured(host)
+    !hasStoreConfigured(host)
       ? 'install the units'
       : settings === undefined
         ? 'adopt its installation'

@@ -52,7 +52,10 @@ export function buildHostFiles(plan: Plan, host: PlannedHost, bundle: MasterBund
   };
   // A host that gets its keys from a secret manager must not have them on its disk.
   const keys = Object.entries(host.variables['ETCD_KLOSET_KEY_COMMAND'] ? {} : credentials).map(
-    ([name, credential]): [string, string] => [name, keepOrEncodeKey(host.files[name], credential)],
+    ([name, credential]): [string, string] => [
+      name,
+      reuseInstalledKeyOrEncodeNew(host.files[name], credential),
+    ],
   );
   return {
     // The keys and credentials come first, because backup.env makes the units use them.
@@ -76,7 +79,7 @@ export function buildHostFiles(plan: Plan, host: PlannedHost, bundle: MasterBund
  * Returns the installed key if it equals the new credential apart from its issue time. Otherwise, as after a key
  * rotation, returns the new one.
  */
-function keepOrEncodeKey(installed: string | undefined, credential: Credential): string {
+function reuseInstalledKeyOrEncodeNew(installed: string | undefined, credential: Credential): string {
   if (installed === undefined) return encodeCredential(credential);
   try {
     const { issued } = parseCredential(installed, 'the installed key');

@@ -53,11 +53,12 @@ async function install(context: HostContext, { config, units }: HostFiles): Prom
   const folder = path.join(context.files.root, CONFIG_FOLDER);
   await installProgram(context);
   await mkdir(folder, { recursive: true, mode: 0o700 });
-  for (const [name, text] of Object.entries(config)) await replaceFile(path.join(folder, name), text, 0o600);
+  for (const [name, text] of Object.entries(config))
+    await replaceFileAtomically(path.join(folder, name), text, 0o600);
   for (const name of Object.keys(await readConfigFiles(context)))
     if (!(name in config)) await rm(path.join(folder, name));
   for (const [name, text] of Object.entries(units))
-    await replaceFile(path.join(context.files.root, UNIT_FOLDER, name), text, 0o644);
+    await replaceFileAtomically(path.join(context.files.root, UNIT_FOLDER, name), text, 0o644);
   await runSystemctl(context, ['daemon-reload']);
   // Clear the units' failed state, because it stems from the previous configuration.
   for (const unit of Object.keys(units))
@@ -68,11 +69,11 @@ async function install(context: HostContext, { config, units }: HostFiles): Prom
 }
 
 /** A unit that starts meanwhile, or a power cut, finds either the old or the new content. */
-async function replaceFile(file: string, text: string, mode: number): Promise<void> {
-  const draft = path.join(path.dirname(file), `.${path.basename(file)}.new`);
-  await writeFile(draft, text, { mode, flush: true });
-  await chmod(draft, mode);
-  await rename(draft, file);
+async function replaceFileAtomically(file: string, text: string, mode: number): Promise<void> {
+  const temporaryFile = path.join(path.dirname(file), `.${path.basename(file)}.new`);
+  await writeFile(temporaryFile, text, { mode, flush: true });
+  await chmod(temporaryFile, mode);
+  await rename(temporaryFile, file);
 }
 
 async function remove(context: HostContext): Promise<void> {

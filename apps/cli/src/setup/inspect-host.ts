@@ -10,7 +10,7 @@ import { CONFIG_FILES, CONFIG_FOLDER, readOptionalFile } from '../host/host-conf
 import { resolveOptions } from '../options/resolve-options.ts';
 import { etcdOptions } from '../options/shared-options.ts';
 import { etcdConnection } from '../store/etcd-connection.ts';
-import { findProgramPath, inspectProgram, type ProgramState } from './installed-program.ts';
+import { findProgramPath, compareInstalledWithRunning, type ProgramState } from './installed-program.ts';
 import { listUnitNames, UNIT_FOLDER } from './units.ts';
 
 /** The names of the files that the store's address refers to begin with this. */
@@ -51,7 +51,7 @@ export async function inspectInstallation(context: HostContext): Promise<Install
   }
   return {
     hostname: hostname(),
-    program: { path: findProgramPath(), state: await inspectProgram(context) },
+    program: { path: findProgramPath(), state: await compareInstalledWithRunning(context) },
     files: await readConfigFiles(context),
     foreignUnits,
   };

@@ -34,20 +34,22 @@ export function findProgramPath(): string {
 }
 
 /** Compares the installed program with the running one. */
-export async function inspectProgram({ files }: HostContext): Promise<ProgramState> {
+export async function compareInstalledWithRunning({ files }: HostContext): Promise<ProgramState> {
   if (findProgramPath() !== PROGRAM) return 'current';
   if (!(await existsOnHost(files, PROGRAM))) return 'missing';
   for (const [name, source] of await listOwnProgramFiles()) {
-    const [ownIdentity, installedIdentity] = await Promise.all(
-      [source, path.join(files.root, FOLDER, 'lib', name)].map((file) => identifyFile(file).catch(() => '')),
+    const [runningFingerprint, installedFingerprint] = await Promise.all(
+      [source, path.join(files.root, FOLDER, 'lib', name)].map((file) =>
+        readFileFingerprint(file).catch(() => ''),
+      ),
     );
-    if (ownIdentity !== installedIdentity) return 'different';
+    if (runningFingerprint !== installedFingerprint) return 'different';
   }
   return 'current';
 }
 
 /** Scripts are compared by their content, and Node by its size. */
-async function identifyFile(file: string): Promise<string> {
+async function readFileFingerprint(file: string): Promise<string> {
   if (file.endsWith('.js')) return readFile(file, 'utf8');
   const stats = await stat(file);
   return stats.isDirectory() ? 'folder' : String(stats.size);
@@ -56,10 +58,11 @@ async function identifyFile(file: string): Promise<string> {
 /** @throws CliError `setup.host-failed` */
 export async function installProgram(context: HostContext): Promise<void> {
   const { files, report } = context;
-  if (findProgramPath() !== PROGRAM) return removeLink(context);
-  if ((await inspectProgram(context)) !== 'current') await copyProgram(path.join(files.root, FOLDER));
+  if (findProgramPath() !== PROGRAM) return removeProgramSymlink(context);
+  if ((await compareInstalledWithRunning(context)) !== 'current')
+    await copyProgram(path.join(files.root, FOLDER));
   await symlink(PROGRAM, path.join(files.root, LINK)).catch(async (error: unknown) => {
-    if (!(await hasOwnLink(context)))
+    if (!(await isSymlinkToInstalledProgram(context)))
       report.warn(`${LINK} does not lead to ${PROGRAM}: ${describeError(error)}`);
   });
 }
@@ -74,25 +77,23 @@ async function copyProgram(folder: string): Promise<void> {
   }
   // If the folder is a symlink, remove the link, so that the files it points to stay untouched.
   if ((await lstat(folder).catch(() => undefined))?.isSymbolicLink() === true) await rm(folder);
-  const [lib, draft, oldLib] = ['lib', 'lib.new', 'lib.old'].map((name) => path.join(folder, name)) as [
-    string,
-    string,
-    string,
-  ];
-  for (const leftoverPath of [draft, oldLib]) await rm(leftoverPath, { recursive: true, force: true });
-  await mkdir(draft, { recursive: true });
-  await writeFile(path.join(draft, 'package.json'), '{ "type": "module" }\n');
+  const [lib, newLibFolder, oldLib] = ['lib', 'lib.new', 'lib.old'].map((name) =>
+    path.join(folder, name),
+  ) as [string, string, string];
+  for (const leftoverPath of [newLibFolder, oldLib]) await rm(leftoverPath, { recursive: true, force: true });
+  await mkdir(newLibFolder, { recursive: true });
+  await writeFile(path.join(newLibFolder, 'package.json'), '{ "type": "module" }\n');
   for (const [name, source] of await listOwnProgramFiles())
-    await cp(source, path.join(draft, name), { recursive: true, dereference: true });
+    await cp(source, path.join(newLibFolder, name), { recursive: true, dereference: true });
   // Make the files world-readable: the units run with `DynamicUser`, and the files were copied from the agent's private
   // copy of the program.
-  for (const entry of await readdir(draft, { recursive: true, withFileTypes: true }))
+  for (const entry of await readdir(newLibFolder, { recursive: true, withFileTypes: true }))
     await chmod(
       path.join(entry.parentPath, entry.name),
       entry.isDirectory() || entry.name === 'node' ? 0o755 : 0o644,
     );
   if ((await lstat(lib).catch(() => undefined)) !== undefined) await rename(lib, oldLib);
-  await rename(draft, lib);
+  await rename(newLibFolder, lib);
   const launcher = path.join(folder, path.basename(PROGRAM));
   await writeFile(launcher, LAUNCHER);
   for (const installedPath of [folder, lib, launcher]) await chmod(installedPath, 0o755);
@@ -103,14 +104,14 @@ async function copyProgram(folder: string): Promise<void> {
 export async function removeProgram(context: HostContext): Promise<void> {
   const { files } = context;
   if (await existsOnHost(files, `${FOLDER}/README.md`)) return;
-  await removeLink(context);
+  await removeProgramSymlink(context);
   await rm(path.join(files.root, FOLDER), { recursive: true, force: true });
 }
 
-async function removeLink(context: HostContext): Promise<void> {
-  if (await hasOwnLink(context)) await rm(path.join(context.files.root, LINK));
+async function removeProgramSymlink(context: HostContext): Promise<void> {
+  if (await isSymlinkToInstalledProgram(context)) await rm(path.join(context.files.root, LINK));
 }
 
-async function hasOwnLink({ files }: HostContext): Promise<boolean> {
+async function isSymlinkToInstalledProgram({ files }: HostContext): Promise<boolean> {
   return (await readlink(path.join(files.root, LINK)).catch(() => undefined)) === PROGRAM;
 }

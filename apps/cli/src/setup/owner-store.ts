@@ -9,7 +9,7 @@ import {
   openStore,
   createOwnerRing,
   readIdentityFile,
-  requireHarmlessRules,
+  requireNoFatalLifecycleRules,
   requireNewestEpoch,
   requireRequestedLocksEnforced,
   type Store,
@@ -19,8 +19,8 @@ import { type LockReport, type LockTerms, type Storage } from '@etcd-kloset/stor
 import { isBucketAddress } from '@etcd-kloset/storage/backends';
 import { createStoreForOwners, prepareEmptyLocation, RETRY_TIMEOUT_MS } from '../store/create-store.ts';
 import { CliError } from '../cli-error.ts';
-import { isKeyCommandOutput } from '../store/key-command.ts';
-import { labelFromFileName, type NewOwner, planOwners } from '../store/new-owners.ts';
+import { isKeyCommandPseudoFile } from '../store/key-command.ts';
+import { labelFromFileName, type NewOwner, parseAndValidateNewOwners } from '../store/new-owners.ts';
 import { type GivenOwnerKeys, openOwnerBundle } from '../store/open-keys-from-options.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { withStorage } from '../store/with-storage.ts';
@@ -41,13 +41,13 @@ export interface StoreSurvey {
 }
 
 /** Finds out what is at an address. It writes only the hidden object of the lock test. */
-export async function surveyStore(session: Session, address: string): Promise<StoreSurvey> {
+export async function inspectStoreLocation(session: Session, address: string): Promise<StoreSurvey> {
   const { options, report, signal } = session;
   const inspectStorage = async (storage: Storage): Promise<StoreSurvey> => {
     const store = await openStoreIfAny(session, storage);
     const bundle = store && (await openOwnerKey(session, store));
     const newOwners = store === undefined ? await planNewOwners(session) : [];
-    (await requireHarmlessRules(storage, signal)).forEach(report.warn);
+    (await requireNoFatalLifecycleRules(storage, signal)).forEach(report.warn);
     const locks = await testLockEnforcement(storage, signal);
     requireRequestedLocksEnforced(storage, locks);
     const clusters = store && bundle ? await listClusters(store, createOwnerRing(bundle)) : [];
@@ -88,7 +88,7 @@ export function withOwnerStore<Result>(
     retryTimeoutMs: options.retryTimeout,
   };
   return withStorage(address, storageOptions, async (storage) => {
-    if (bundle !== undefined) return work(await openWithOptions(session, storage), bundle);
+    if (bundle !== undefined) return work(await openStoreForSession(session, storage), bundle);
     await prepareEmptyLocation(storage, report);
     const createdStore = await createStoreForOwners(storage, newOwners, session);
     return work(createdStore.store, createdStore.bundle);
@@ -101,7 +101,7 @@ function listOwnerKeyFiles({ options }: Session): GivenOwnerKeys {
   return { ...options, identityFile: hasKeyOption ? options.identityFile : [DEFAULT_KEY_FILE] };
 }
 
-function openWithOptions({ options, environment, report }: Session, storage: Storage): Promise<Store> {
+function openStoreForSession({ options, environment, report }: Session, storage: Storage): Promise<Store> {
   return openStore(
     storage,
     buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }),
@@ -110,25 +110,25 @@ function openWithOptions({ options, environment, report }: Session, storage: Sto
 
 async function openStoreIfAny(session: Session, storage: Storage): Promise<Store | undefined> {
   try {
-    return await openWithOptions(session, storage);
+    return await openStoreForSession(session, storage);
   } catch (error) {
-    const isEmpty =
+    const isStoreMissing =
       isKlosetError(error) && error.code === 'store.not-a-store' && error.context['object'] === undefined;
-    if (!isEmpty) throw error;
+    if (!isStoreMissing) throw error;
     return undefined;
   }
 }
 
 async function openOwnerKey(session: Session, store: Store): Promise<MasterBundle> {
   const ownerKeyFiles = listOwnerKeyFiles(session);
-  const isDefault = ownerKeyFiles.identityFile !== session.options.identityFile;
-  if (isDefault && !existsSync(DEFAULT_KEY_FILE)) {
+  const usesDefaultKeyFile = ownerKeyFiles.identityFile !== session.options.identityFile;
+  if (usesDefaultKeyFile && !existsSync(DEFAULT_KEY_FILE)) {
     throw new UsageError(
       `${store.storage.url} is a store already, and its owner key is not in ${path.resolve(DEFAULT_KEY_FILE)}.`,
       'Give the owner key with --key-file, --key-command or --passphrase-file.',
     );
   }
-  const sourceOf = isDefault ? () => 'command line' as const : session.sourceOf;
+  const sourceOf = usesDefaultKeyFile ? () => 'command line' as const : session.sourceOf;
   const bundle = await openOwnerBundle(store, { ...session, given: ownerKeyFiles, sourceOf });
   await requireNewestEpoch(store, bundle);
   return bundle;
@@ -144,12 +144,15 @@ async function planNewOwners(session: Session): Promise<NewOwner[]> {
     });
   }
   const { identityFile, passphraseFile } = listOwnerKeyFiles(session);
-  const existingFiles = identityFile.filter((file) => isKeyCommandOutput(file) || existsSync(file));
+  const existingFiles = identityFile.filter((file) => isKeyCommandPseudoFile(file) || existsSync(file));
   const recipient = [];
   for (const file of existingFiles) {
     for (const identity of (await readIdentityFile(file)).identities)
       recipient.push(`${labelFromFileName(file)}=${await deriveRecipient(identity)}`);
   }
-  const generateIdentity = identityFile.filter((file) => !existingFiles.includes(file));
-  return planOwners({ recipient, passphraseFiles: passphraseFile, generateIdentity, classic: false }, report);
+  const identityFilesToGenerate = identityFile.filter((file) => !existingFiles.includes(file));
+  return parseAndValidateNewOwners(
+    { recipient, passphraseFiles: passphraseFile, generateIdentity: identityFilesToGenerate, classic: false },
+    report,
+  );
 }

@@ -2,12 +2,12 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { addEpoch, createMasterBundle } from '@etcd-kloset/kloset';
 import { temporaryFolder } from '@etcd-kloset/testing';
-import { planChannels } from './channels.ts';
+import { planNotificationChannels } from './channels.ts';
 import { confirmPlan } from './confirm-plan.ts';
 import { buildHostFiles } from './host-files.ts';
 import { type Session } from './hosts.ts';
 import { type Plan, type PlannedHost } from './plan.ts';
-import { chooseLock, mayHostsPrune, needsConsentToDelete, type Protection } from './protection.ts';
+import { chooseObjectLockTerms, mayHostsPrune, needsConsentToDelete, type Protection } from './protection.ts';
 import { planStoreAccess } from './store-access.ts';
 
 const folder = temporaryFolder();
@@ -71,9 +71,12 @@ describe('the protection of the backups', () => {
       reason: undefined,
     };
     const byDefault = { mode: 'governance', days: 7 } as const;
-    expect(chooseLock(report, undefined)).toEqual({ terms: LOCK, isInAddress: true });
-    expect(chooseLock({ ...report, byDefault }, undefined)).toEqual({ terms: byDefault, isInAddress: false });
-    expect(chooseLock({ ...report, enforced: false }, undefined)).toBeUndefined();
+    expect(chooseObjectLockTerms(report, undefined)).toEqual({ terms: LOCK, isInAddress: true });
+    expect(chooseObjectLockTerms({ ...report, byDefault }, undefined)).toEqual({
+      terms: byDefault,
+      isInAddress: false,
+    });
+    expect(chooseObjectLockTerms({ ...report, enforced: false }, undefined)).toBeUndefined();
   });
 
   it('is given up only by an answer of its own, and not by --yes', async () => {
@@ -121,7 +124,9 @@ describe('the files of a host', () => {
 });
 
 it('the first run asks for a heartbeat URL, and later runs keep it', async () => {
-  const channels = await planChannels(createSession({}, 'https://ping.example.net/a'), undefined);
+  const channels = await planNotificationChannels(createSession({}, 'https://ping.example.net/a'), undefined);
   expect(channels).toMatchObject([{ format: 'heartbeat', secrets: { url: 'https://ping.example.net/a' } }]);
-  expect(await planChannels(createSession({}, 'https://ping.example.net/b'), channels)).toEqual(channels);
+  expect(await planNotificationChannels(createSession({}, 'https://ping.example.net/b'), channels)).toEqual(
+    channels,
+  );
 });

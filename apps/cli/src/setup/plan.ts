@@ -9,13 +9,13 @@ import { CONFIG_FILES } from '../host/host-configuration.ts';
 import { type HostChannel, type HostRole } from '../host/host-settings.ts';
 import { toFlagName } from '../options/option.ts';
 import { UsageError } from '../usage-error.ts';
-import { planChannels } from './channels.ts';
+import { planNotificationChannels } from './channels.ts';
 import { type Host, requireNoForeignUnits, type Session } from './hosts.ts';
 import { type ClusterMember } from './inspect-host.ts';
-import { type StoreSurvey, surveyStore } from './owner-store.ts';
-import { chooseLock, type Protection } from './protection.ts';
-import { planStoreAccess, type StoreAccess, testHostCredentials } from './store-access.ts';
-import { findLastSegment, findParameter, withLock } from './store-address.ts';
+import { type StoreSurvey, inspectStoreLocation } from './owner-store.ts';
+import { chooseObjectLockTerms, type Protection } from './protection.ts';
+import { planStoreAccess, type StoreAccess, probeWhetherHostsCanDelete } from './store-access.ts';
+import { getLastPathComponent, findParameter, withObjectLockParameter } from './store-address.ts';
 
 const DEFAULT_RETENTION = '--keep-hourly 48 --keep-daily 14 --keep-weekly 8 --keep-monthly 12'.split(' ');
 
@@ -46,34 +46,35 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
   const members = role === 'member' ? await inspectMembers(session, hosts) : [];
   const installedSettings = hosts.find(({ settings }) => settings !== undefined)?.settings;
   const retention = listRetentionArguments(session) ?? installedSettings?.retention ?? DEFAULT_RETENTION;
-  const store = options.store ?? (hosts.some(isConfigured) ? undefined : await askForStore(session));
+  const store = options.store ?? (hosts.some(hasStoreConfigured) ? undefined : await askForStore(session));
   const sessionWithStore = { ...session, options: { ...options, store } };
-  const channels = await planChannels(session, installedSettings?.channels);
+  const channels = await planNotificationChannels(session, installedSettings?.channels);
 
-  const givenAddress = chooseAddress(sessionWithStore, hosts);
-  const survey = await surveyStore(sessionWithStore, givenAddress);
-  const lock = chooseLock(survey.locks, survey.requestedLock);
+  const givenAddress = chooseStoreAddress(sessionWithStore, hosts);
+  const survey = await inspectStoreLocation(sessionWithStore, givenAddress);
+  const lock = chooseObjectLockTerms(survey.locks, survey.requestedLock);
   const address =
     lock?.isInAddress === true
-      ? withLock(givenAddress, `${lock.terms.mode}:${lock.terms.days}d`)
+      ? withObjectLockParameter(givenAddress, `${lock.terms.mode}:${lock.terms.days}d`)
       : givenAddress;
-  const cluster = chooseCluster(session, role, hosts, address, survey);
+  const cluster = chooseClusterName(session, role, hosts, address, survey);
   const accesses = await planStoreAccess(sessionWithStore, address, hosts);
-  const canDelete = await testHostCredentials(session, address, accesses);
+  const canDelete = await probeWhetherHostsCanDelete(session, address, accesses);
   if (role === 'retention' && canDelete === false) {
     throw new CliError('setup.no-credentials', 'retention needs credentials that can delete', {
       advice:
         'Allow s3:DeleteObject and s3:DeleteObjectVersion, or give other credentials with --host-credentials.',
     });
   }
-  const wasAllowed = survey.bundle !== undefined && installedSettings?.mayDeleteFrom === survey.bundle.store;
+  const wasDeleteAllowed =
+    survey.bundle !== undefined && installedSettings?.mayDeleteFrom === survey.bundle.store;
   return {
     role,
     hosts: hosts.map((host, index) => ({
       ...host,
       member: members[index],
       access: accesses[index]!,
-      interval: role === 'member' ? chooseInterval(session, [host, ...hosts]) : undefined,
+      interval: role === 'member' ? chooseFollowInterval(session, [host, ...hosts]) : undefined,
     })),
     address,
     survey,
@@ -82,7 +83,7 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
       lock: lock?.terms,
       isVersioned: survey.locks?.versioned === true,
       canDelete,
-      isDeleteAllowed: role === 'retention' || (options.allowDelete ?? wasAllowed),
+      isDeleteAllowed: role === 'retention' || (options.allowDelete ?? wasDeleteAllowed),
       hasOtherClusters: survey.clusters.some((name) => name !== cluster),
     },
     retention,
@@ -90,12 +91,12 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
   };
 }
 
-export function isConfigured({ variables }: Host): boolean {
+export function hasStoreConfigured({ variables }: Host): boolean {
   return Boolean(variables['ETCD_KLOSET_STORE']);
 }
 
 /** @param hosts the host itself first. A new host takes the interval of the others. */
-function chooseInterval({ options }: Session, hosts: readonly Host[]): string | undefined {
+function chooseFollowInterval({ options }: Session, hosts: readonly Host[]): string | undefined {
   if (options.interval !== undefined) return `${options.interval / 1000}s`;
   return hosts.flatMap(({ variables }) => variables['ETCD_KLOSET_INTERVAL'] || [])[0];
 }
@@ -161,9 +162,9 @@ async function askForStore({ ask }: Session): Promise<string> {
  * Keeps the `lock` parameter (Object Lock mode and period) that the hosts already use for this store, unless the given
  * address has its own.
  */
-function chooseAddress({ options }: Session, hosts: readonly Host[]): string {
+function chooseStoreAddress({ options }: Session, hosts: readonly Host[]): string {
   const address =
-    options.store ?? toPortableAddress(findSharedVariable(hosts, 'ETCD_KLOSET_STORE', '--store')!);
+    options.store ?? toPortableAddress(requireSameVariableOnHosts(hosts, 'ETCD_KLOSET_STORE', '--store')!);
   if (detectStorageKind(address) === 'local' && options.ssh.length > 0) {
     throw new UsageError(
       'With --ssh, the store cannot be a folder, because this machine and every host must reach it.',
@@ -175,32 +176,36 @@ function chooseAddress({ options }: Session, hosts: readonly Host[]): string {
     .filter((each) => redactUrl(each) === redactUrl(address))
     .flatMap((each) => findParameter(each, 'lock') ?? []);
   return findParameter(address, 'lock') === undefined && locks.length > 0
-    ? withLock(address, locks[0])
+    ? withObjectLockParameter(address, locks[0])
     : address;
 }
 
-function chooseCluster(
+function chooseClusterName(
   { options }: Session,
   role: HostRole,
   hosts: readonly Host[],
   address: string,
   { clusters }: StoreSurvey,
 ): string | undefined {
-  const name = options.cluster ?? findSharedVariable(hosts, 'ETCD_KLOSET_CLUSTER', '--cluster');
+  const name = options.cluster ?? requireSameVariableOnHosts(hosts, 'ETCD_KLOSET_CLUSTER', '--cluster');
   if (role === 'retention' && name !== undefined && !clusters.includes(name))
     throw new UsageError(
       `The store has no cluster ${name}.`,
       'Check --cluster, or leave it out for all clusters.',
     );
   if (name !== undefined || role === 'retention') return name;
-  if (clusters.length === 0) return findLastSegment(address);
+  if (clusters.length === 0) return getLastPathComponent(address);
   throw new UsageError(
     `The store has backups of ${formatNameList(clusters)} already.`,
     'Give --cluster NAME, with that name to continue its backups, or with a new one.',
   );
 }
 
-function findSharedVariable(hosts: readonly Host[], variable: string, flag: string): string | undefined {
+function requireSameVariableOnHosts(
+  hosts: readonly Host[],
+  variable: string,
+  flag: string,
+): string | undefined {
   const values = new Set(hosts.flatMap(({ variables }) => variables[variable] || []));
   if (values.size <= 1) return [...values][0];
   throw new UsageError(
@@ -210,6 +215,6 @@ function findSharedVariable(hosts: readonly Host[], variable: string, flag: stri
 }
 
 /** The members of the cluster that are not among the hosts. */
-export function listOtherMembers(members: readonly (ClusterMember | undefined)[]): string[] {
+export function listMembersNotAmongHosts(members: readonly (ClusterMember | undefined)[]): string[] {
   return members[0]?.memberNames.filter((name) => !members.some((member) => member?.name === name)) ?? [];
 }

@@ -22,7 +22,7 @@ export interface Protection {
  * @param requested the terms in the store's address
  * @returns the terms for new objects, and whether the address must set them
  */
-export function chooseLock(
+export function chooseObjectLockTerms(
   report: LockReport | undefined,
   requested: LockTerms | undefined,
 ): { readonly terms: LockTerms; readonly isInAddress: boolean } | undefined {
@@ -47,7 +47,10 @@ export function describeLock({ mode, days }: LockTerms): string {
 }
 
 /** Says what an intruder can do to backups without a lock, and how to prevent it. */
-export function describeExposure({ canDelete, isVersioned }: Protection, kind: StorageKind): string {
+export function describeRiskWithoutObjectLock(
+  { canDelete, isVersioned }: Protection,
+  kind: StorageKind,
+): string {
   const hostRisk =
     canDelete === true
       ? 'An intruder on a host can delete every backup, and so can an intruder in the storage.'

@@ -4,7 +4,7 @@ import { type Store } from '@etcd-kloset/kloset';
 import { describeStore, formatRecoverySheet } from '@etcd-kloset/restore';
 import { labelFromFileName } from '../store/new-owners.ts';
 import { type Session } from './hosts.ts';
-import { listOtherMembers, type Plan } from './plan.ts';
+import { listMembersNotAmongHosts, type Plan } from './plan.ts';
 
 /**
  * Writes the recovery sheet into the current folder. It names all members, including those that this run leaves out.
@@ -20,7 +20,7 @@ export async function writeRecoverySheet(
   const destinations = options.ssh.length > 0 ? options.ssh : [members[0]!.name];
   const sheet = formatRecoverySheet(await describeStore(store), cluster!, [
     ...destinations,
-    ...listOtherMembers(members),
+    ...listMembersNotAmongHosts(members),
   ]);
   const file = path.resolve(
     `${labelFromFileName(`recovery-sheet-${cluster!.replaceAll('/', '-')}.txt`)}.txt`,

@@ -1,6 +1,6 @@
 /* Starts the installed units, and shows that each part works. The tests run in the units' own sandbox wherever they can. */
 import path from 'node:path';
-import { isFailure, readStoreStatus, type StoreStatus } from '@etcd-kloset/catalog';
+import { isOngoingCriticalProblem, readStoreStatus, type StoreStatus } from '@etcd-kloset/catalog';
 import { drillSnapshot, findDrillTools } from '@etcd-kloset/drill';
 import { formatCount, formatNameList, isKlosetError } from '@etcd-kloset/errors';
 import { type Cluster, findNewestSnapshot, type SnapshotSummary } from '@etcd-kloset/kloset';
@@ -16,7 +16,7 @@ import { DEFAULT_VARIABLES } from './host-files.ts';
 import { type Session } from './hosts.ts';
 import { type Plan } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';
-import { listTasks, serviceName, getTriggerName } from './units.ts';
+import { listTasks, serviceName, getUnitNameToEnable } from './units.ts';
 
 /** Long enough for a host to take over from one that is lost. */
 const FOLLOWER_TIMEOUT_MS = 300_000;
@@ -30,7 +30,7 @@ type Outcome = Omit<SetupCheck, 'name'>;
  *
  * @param cluster undefined with `--retention-only`
  */
-export async function startAndTest(
+export async function startAndTestUnits(
   session: Session,
   plan: Plan,
   cluster: Cluster | undefined,
@@ -55,45 +55,45 @@ export async function startAndTest(
     cluster !== undefined &&
     (await runTestStep('backup', 'taking a backup', () => testBackup(session, plan, cluster)));
   // The first host starts alone, so that it claims the follower role and the other hosts stand by.
-  const triggers = listTasks(role)
+  const unitsToEnable = listTasks(role)
     .filter((task) => task !== 'status')
-    .map(getTriggerName);
-  await hosts[0]!.run.enableUnits(triggers);
+    .map(getUnitNameToEnable);
+  await hosts[0]!.run.enableUnits(unitsToEnable);
   if (isBackedUp)
     await runTestStep('restore', 'restoring the backup as a test', () => testRestore(session, cluster));
   await runTestStep('notify', 'sending a test notification', () => testNotifications(session, plan));
-  await runOnAll(session, hosts.slice(1), ({ run }) => run.enableUnits(triggers));
+  await runOnAll(session, hosts.slice(1), ({ run }) => run.enableUnits(unitsToEnable));
   if (isBackedUp || role === 'retention')
     await runTestStep('store', 'checking the store', () => testMaintenance(plan));
   if (isBackedUp) {
     await runTestStep('change log', 'waiting for continuous backup', () =>
-      testChangeLog(session, plan, cluster),
+      testContinuousBackup(session, plan, cluster),
     );
     await runTestStep('health', 'monitoring the backups', () => testMonitoring(plan, cluster));
   }
   // The status timer is enabled last. Otherwise it would report that continuous backup has not begun.
   if (role === 'member')
-    await runOnAll(session, hosts, ({ run }) => run.enableUnits([getTriggerName('status')]));
+    await runOnAll(session, hosts, ({ run }) => run.enableUnits([getUnitNameToEnable('status')]));
   return [...checks, ...(await runOnAll(session, hosts, (host) => checkUnits(host, role)))];
 }
 
-function findVerifiedSnapshot(cluster: Cluster): Promise<SnapshotSummary | undefined> {
+function findNewestVerifiedSnapshot(cluster: Cluster): Promise<SnapshotSummary | undefined> {
   return findNewestSnapshot(cluster, ({ proof }) => proof === 'proven');
 }
 
 async function testBackup(session: Session, { hosts }: Plan, cluster: Cluster): Promise<Outcome> {
   const { name, run, program } = hosts[0]!;
-  const earlierBackup = await findVerifiedSnapshot(cluster);
+  const earlierBackup = await findNewestVerifiedSnapshot(cluster);
   await run.startUnit(serviceName('backup'));
   // The unit skips a backup if this hour has one, but new keys and credentials must be tested.
-  if ((await findVerifiedSnapshot(cluster))?.id === earlierBackup?.id) {
+  if ((await findNewestVerifiedSnapshot(cluster))?.id === earlierBackup?.id) {
     const { ok, stderr } = await run.runProgram({
       program: program.path,
       words: ['backup', '--require-proof', '--quiet'],
     });
     if (!ok) return { status: 'failed', detail: `${name}: ${stderr}` };
   }
-  const snapshot = await findVerifiedSnapshot(cluster);
+  const snapshot = await findNewestVerifiedSnapshot(cluster);
   if (snapshot === undefined || snapshot.id === earlierBackup?.id) {
     throw new CliError('setup.host-failed', `the backup of ${name} is not in this store`, {
       advice: `Look for another address in the drop-in files of \`systemctl cat ${serviceName('backup')}\`.`,
@@ -109,7 +109,7 @@ async function testBackup(session: Session, { hosts }: Plan, cluster: Cluster): 
 
 /** Runs a drill if this machine has a suitable etcd. Otherwise it restores a snapshot file, which also verifies every row. */
 async function testRestore({ report, signal }: Session, cluster: Cluster): Promise<Outcome> {
-  const { id, cluster: name } = (await findVerifiedSnapshot(cluster))!;
+  const { id, cluster: name } = (await findNewestVerifiedSnapshot(cluster))!;
   const observer = { progress: report.progress, warn: report.warn, signal };
   try {
     const tools = await findDrillTools({}, signal);
@@ -173,7 +173,7 @@ function readStatus({ cluster, hosts }: Plan, { store, ring }: Cluster): Promise
   return readStoreStatus(store, ring, toStatusPolicy({ ...values, cluster }, new Date()));
 }
 
-function testChangeLog({ signal }: Session, plan: Plan, cluster: Cluster): Promise<Outcome> {
+function testContinuousBackup({ signal }: Session, plan: Plan, cluster: Cluster): Promise<Outcome> {
   const probeFollower = async (): Promise<Outcome | undefined> => {
     const { clusters, list } = await readStatus(plan, cluster);
     const { follower, revision } = clusters[0]?.changeLog ?? {};
@@ -196,7 +196,7 @@ async function testMonitoring(plan: Plan, cluster: Cluster): Promise<Outcome> {
   const { problems } = (await readStatus(plan, cluster)).list;
   if (problems.length === 0) return { status: 'passed', detail: 'no problem is open' };
   return {
-    status: problems.some(isFailure) ? 'failed' : 'warning',
+    status: problems.some(isOngoingCriticalProblem) ? 'failed' : 'warning',
     detail: problems.map(({ cause }) => cause).join('\n'),
     remedy: problems[0]!.remedy,
   };

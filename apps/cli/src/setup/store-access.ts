@@ -17,7 +17,7 @@ import {
   type AddressParameter,
   findParameter,
   listParameters,
-  withLock,
+  withObjectLockParameter,
   withParameters,
 } from './store-address.ts';
 
@@ -59,24 +59,27 @@ export async function planStoreAccess(
     return store !== undefined && detectStorageKind(store) === kind;
   });
   const access = kind === 's3' ? await resolveS3Access(address) : { address, credentials: undefined };
-  const copiedFiles = options.store === undefined ? undefined : await copyAddressFiles(access.address);
+  const copiedFiles =
+    options.store === undefined ? undefined : await readFilesAndRewriteAddress(access.address);
   const credentials =
     options.hostCredentials && (await readSecretFile(options.hostCredentials, 'credentials file'));
   if (credentials) credentials.warnings.forEach(report.warn);
 
   return hosts.map((host): StoreAccess => {
-    const model = configuredHosts.includes(host) ? host : configuredHosts[0];
-    const pickFromModel = (part: 'files' | 'variables', pattern: RegExp): Record<string, string> =>
-      pickEntries(model?.[part] ?? {}, pattern);
+    const templateHost = configuredHosts.includes(host) ? host : configuredHosts[0];
+    const pickFromTemplateHost = (part: 'files' | 'variables', pattern: RegExp): Record<string, string> =>
+      pickEntriesByKeyPattern(templateHost?.[part] ?? {}, pattern);
     const storeAccess = copiedFiles ?? {
-      address: model!.variables['ETCD_KLOSET_STORE']!,
-      files: pickFromModel('files', new RegExp(`^${STORE_FILE_PREFIX}[\\w-]+$`)),
+      address: templateHost!.variables['ETCD_KLOSET_STORE']!,
+      files: pickFromTemplateHost('files', new RegExp(`^${STORE_FILE_PREFIX}[\\w-]+$`)),
     };
-    const hostAddress = withLock(storeAccess.address, findParameter(address, 'lock'));
+    const hostAddress = withObjectLockParameter(storeAccess.address, findParameter(address, 'lock'));
     if (kind !== 's3') {
       const ownVariables =
-        copiedFiles !== undefined && kind === 'azblob' ? pickEntries(environment, AZURE_VARIABLE) : {};
-      const variables = { ...pickFromModel('variables', AZURE_VARIABLE), ...ownVariables };
+        copiedFiles !== undefined && kind === 'azblob'
+          ? pickEntriesByKeyPattern(environment, AZURE_VARIABLE)
+          : {};
+      const variables = { ...pickFromTemplateHost('variables', AZURE_VARIABLE), ...ownVariables };
       return {
         address: hostAddress,
         files: storeAccess.files,
@@ -89,16 +92,20 @@ export async function planStoreAccess(
       files: { ...storeAccess.files, [CONFIG_FILES.s3Credentials]: text },
     });
     if (credentials) {
-      requireLastingCredentials(parseCredentialsFile(credentials.text)?.sessionToken === undefined);
+      requireLongLivedCredentials(parseCredentialsFile(credentials.text)?.sessionToken === undefined);
       // These variables would take precedence over the file.
       const variables = Object.fromEntries(AWS_KEY_VARIABLES.map((name) => [name, undefined]));
       return { ...withCredentials(credentials.text), variables, origin: 'given' };
     }
-    if (model !== undefined) {
-      const text = model.files[CONFIG_FILES.s3Credentials] ?? '';
-      return { ...withCredentials(text), variables: pickFromModel('variables', /^AWS_/), origin: 'kept' };
+    if (templateHost !== undefined) {
+      const text = templateHost.files[CONFIG_FILES.s3Credentials] ?? '';
+      return {
+        ...withCredentials(text),
+        variables: pickFromTemplateHost('variables', /^AWS_/),
+        origin: 'kept',
+      };
     }
-    requireLastingCredentials(access.credentials !== undefined);
+    requireLongLivedCredentials(access.credentials !== undefined);
     return {
       ...withCredentials(formatCredentialsFile(access.credentials!)),
       variables: {},
@@ -107,7 +114,7 @@ export async function planStoreAccess(
   });
 }
 
-function pickEntries(
+function pickEntriesByKeyPattern(
   record: Readonly<Record<string, string | undefined>>,
   pattern: RegExp,
 ): Record<string, string> {
@@ -118,7 +125,7 @@ function pickEntries(
   );
 }
 
-function requireLastingCredentials(isLasting: boolean): void {
+function requireLongLivedCredentials(isLasting: boolean): void {
   if (isLasting) return;
   throw new CliError(
     'setup.no-credentials',
@@ -131,7 +138,7 @@ function requireLastingCredentials(isLasting: boolean): void {
 }
 
 /** Reads the files that an address names, and points the address at their copies on a host. */
-async function copyAddressFiles(address: string): Promise<Pick<StoreAccess, 'address' | 'files'>> {
+async function readFilesAndRewriteAddress(address: string): Promise<Pick<StoreAccess, 'address' | 'files'>> {
   const kind = detectStorageKind(address);
   if (kind === 'local')
     return {
@@ -149,9 +156,9 @@ async function copyAddressFiles(address: string): Promise<Pick<StoreAccess, 'add
   const files: Record<string, string> = {};
   const parameters: AddressParameter[] = [];
   for (const [name, value] of listParameters(address)) {
-    const copy = `${STORE_FILE_PREFIX}${name}-${Object.keys(files).length + 1}`;
-    if (FILE_PARAMETER.test(name)) files[copy] = await readFile(value, 'utf8');
-    parameters.push([name, copy in files ? `${CONFIG_FOLDER}/${copy}` : value]);
+    const hostFileName = `${STORE_FILE_PREFIX}${name}-${Object.keys(files).length + 1}`;
+    if (FILE_PARAMETER.test(name)) files[hostFileName] = await readFile(value, 'utf8');
+    parameters.push([name, hostFileName in files ? `${CONFIG_FOLDER}/${hostFileName}` : value]);
   }
   return { address: withParameters(address, parameters), files };
 }
@@ -162,7 +169,7 @@ async function copyAddressFiles(address: string): Promise<Pick<StoreAccess, 'add
  * @returns whether any host can delete, or undefined if this machine cannot find out
  * @throws CliError `setup.no-credentials` if a host could not store a backup
  */
-export async function testHostCredentials(
+export async function probeWhetherHostsCanDelete(
   session: Session,
   address: string,
   accesses: readonly StoreAccess[],
@@ -171,20 +178,22 @@ export async function testHostCredentials(
   if (!STORAGE_BACKENDS[kind].isBucket) return true;
   if (kind !== 's3')
     return accesses.every(({ origin }) => origin === 'this machine')
-      ? probeDeletion(session, address, {})
+      ? probeWriteAndDeletePermission(session, address, {})
       : undefined;
   const results = [];
   for (const text of new Set(accesses.map(({ files }) => files[CONFIG_FILES.s3Credentials]!))) {
     const credentials = parseCredentialsFile(text);
     results.push(
       credentials &&
-        (await probeDeletion(session, address, { s3Credentials: () => Promise.resolve(credentials) })),
+        (await probeWriteAndDeletePermission(session, address, {
+          s3Credentials: () => Promise.resolve(credentials),
+        })),
     );
   }
   return results.includes(true) ? true : results.includes(undefined) ? undefined : false;
 }
 
-async function probeDeletion(
+async function probeWriteAndDeletePermission(
   { signal }: Session,
   address: string,
   credentials: OpenOptions,
@@ -199,7 +208,7 @@ async function probeDeletion(
     const storage = await openStorageWithRetry(url, open, { signal, giveUpAfterMs: RETRY_TIMEOUT_MS });
     await work(storage).finally(() => storage.close());
   };
-  const unlockedAddress = withLock(folder, undefined);
+  const unlockedAddress = withObjectLockParameter(folder, undefined);
   try {
     // This object cannot be deleted, so every run uses the same name.
     if (findParameter(folder, 'lock') !== undefined)

@@ -21,7 +21,7 @@ export function withParameters(address: string, parameters: readonly AddressPara
 }
 
 /** Sets the terms of Object Lock, or removes them. */
-export function withLock(address: string, terms: string | undefined): string {
+export function withObjectLockParameter(address: string, terms: string | undefined): string {
   const otherParameters = listParameters(address).filter(([name]) => name !== 'lock');
   return withParameters(
     address,
@@ -30,6 +30,6 @@ export function withLock(address: string, terms: string | undefined): string {
 }
 
 /** The last part of the path, or else the bucket: `prod` for s3://etcd-backups/prod. */
-export function findLastSegment(address: string): string {
+export function getLastPathComponent(address: string): string {
   return address.replace(/\?.*/s, '').replace(/\/+$/, '').split('/').at(-1)!;
 }

@@ -53,7 +53,7 @@ export function getStateFolderName(task: Task): string {
 }
 
 /** The unit that is enabled for a task. */
-export function getTriggerName(task: Task): string {
+export function getUnitNameToEnable(task: Task): string {
   return task === 'follow' ? serviceName(task) : `${UNITS[task]}.timer`;
 }
 
@@ -62,7 +62,7 @@ export function listTasks(role: HostRole): readonly Task[] {
 }
 
 export function listUnitNames(role: HostRole): string[] {
-  return [...new Set(TASKS[role].flatMap((task) => [getTriggerName(task), serviceName(task)]))];
+  return [...new Set(TASKS[role].flatMap((task) => [getUnitNameToEnable(task), serviceName(task)]))];
 }
 
 /** @returns the content of each unit file, by its name */
@@ -70,7 +70,7 @@ export function formatUnits(options: UnitOptions): Record<string, string> {
   const units: Record<string, string> = {};
   for (const task of TASKS[options.role]) {
     units[serviceName(task)] = formatService(task, options);
-    if (task !== 'follow') units[getTriggerName(task)] = formatTimer(task, options);
+    if (task !== 'follow') units[getUnitNameToEnable(task)] = formatTimer(task, options);
   }
   return units;
 }
@@ -93,13 +93,13 @@ function formatService(task: Task, { program, storeFolder }: UnitOptions): strin
     ...(task === 'follow' ? ['Restart=always', 'RestartSec=30'] : ['Type=oneshot']),
     ...(task === 'status' ? ['TimeoutStartSec=5min'] : []),
     sandbox,
-    ...(folder === undefined ? [] : formatFolderAccess(folder)),
+    ...(folder === undefined ? [] : formatStoreFolderDirectives(folder)),
     ...(task === 'follow' ? ['', '[Install]', 'WantedBy=multi-user.target'] : []),
     '',
   ].join('\n');
 }
 
-function formatFolderAccess(folder: string): string[] {
+function formatStoreFolderDirectives(folder: string): string[] {
   return [
     '# A temporary user cannot own the files of a store, so root writes to that folder, and to no other.',
     'DynamicUser=no',

@@ -15,8 +15,8 @@ import { CliError } from '../cli-error.ts';
 import { type Invocation } from '../commands/command.ts';
 import { type initOptions } from '../commands/init.ts';
 import { type Report } from '../output/report.ts';
-import { type CreatedOwner, createOwner, type NewOwner, notPostQuantumWarning } from './new-owners.ts';
-import { rememberStore } from './store-identity.ts';
+import { type CreatedOwner, createOwnerKeyFile, type NewOwner, notPostQuantumWarning } from './new-owners.ts';
+import { addToKnownStores } from './store-identity.ts';
 import { warnIfNoConditionalWrites } from './with-storage.ts';
 
 /**
@@ -37,11 +37,11 @@ export async function createStoreForOwners(
     const createdOwners: CreatedOwner[] = [];
     for (const owner of owners) {
       signal.throwIfAborted();
-      createdOwners.push(await createOwner(bundle, owner, (file) => identityFiles.push(file)));
+      createdOwners.push(await createOwnerKeyFile(bundle, owner, (file) => identityFiles.push(file)));
     }
     const keyFiles = createdOwners.map(({ keyFile }) => keyFile);
     const store = await createStore(storage, bundle.store, keyFiles, undefined, report.warn);
-    await rememberStore(store, environment);
+    await addToKnownStores(store, environment);
     const warning = notPostQuantumWarning(createdOwners);
     if (warning !== undefined) report.warn(warning);
     warnIfNoConditionalWrites(storage, report);
@@ -81,7 +81,7 @@ export async function prepareEmptyLocation(
       context: { store: storage.url },
     });
   }
-  if (storage.url.startsWith('file:')) await restrictFolderMode(fileURLToPath(storage.url), report);
+  if (storage.url.startsWith('file:')) await closeFolderToOtherUsers(fileURLToPath(storage.url), report);
 }
 
 /**
@@ -105,7 +105,7 @@ async function listForeignFiles(storage: Storage): Promise<string[]> {
  * Removes other users' access to the folder. Group access is kept only if the group can write, because
  * read-only access usually just comes from the umask.
  */
-async function restrictFolderMode(
+async function closeFolderToOtherUsers(
   folder: string,
   { note, warn }: Pick<Report, 'note' | 'warn'>,
 ): Promise<void> {

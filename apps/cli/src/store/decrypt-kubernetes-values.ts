@@ -42,12 +42,12 @@ async function readEncryptionConfig(file: string): Promise<string> {
  * Decrypts a value that Kubernetes encrypted. @throws KubernetesError `value.encrypted`, with the key's name
  */
 export function decryptValue(
-  opener: ValueDecryptor,
+  decryptor: ValueDecryptor,
   { key, latin1 }: KeyEntry,
   value: Uint8Array,
 ): Uint8Array {
   try {
-    return opener.decrypt(key, value);
+    return decryptor.decrypt(key, value);
   } catch (error) {
     if (!(error instanceof KubernetesError)) throw error;
     const { code, message, context } = error;
@@ -60,8 +60,8 @@ export function decryptValue(
 
 /** Returns the error's advice, and names `--encryption-config` if a configuration file could help. */
 export function formatDecryptionAdvice({ advice = '', context }: KubernetesError): string {
-  const isOfFile = ![undefined, 'kms'].includes(context['provider'] as string | undefined);
-  return isOfFile ? `${advice} Use --encryption-config FILE.` : advice;
+  const canConfigFileHelp = ![undefined, 'kms'].includes(context['provider'] as string | undefined);
+  return canConfigFileHelp ? `${advice} Use --encryption-config FILE.` : advice;
 }
 
 /** Reads the values of a few entries into memory, in the same order. */

@@ -21,24 +21,24 @@ export async function assignKeyRoles(
 ): Promise<ResolvedOptions<Options>> {
   const values: Record<string, unknown> = { ...resolvedOptions.values };
   const sources = new Map<string, Source>();
-  for (const { any, ...optionByRole } of KEYS) {
-    const source = resolvedOptions.sourceOf(any);
-    const files = new Map<KeyRole, string[]>();
-    for (const file of (values[any] ?? []) as readonly string[]) {
+  for (const { any: anyRoleOption, ...optionByRole } of KEYS) {
+    const source = resolvedOptions.sourceOf(anyRoleOption);
+    const filesByRole = new Map<KeyRole, string[]>();
+    for (const file of (values[anyRoleOption] ?? []) as readonly string[]) {
       const role = await detectKeyFileRole(file).catch((error: unknown): KeyRole => {
         if (source === 'command line') throw error;
         // An unreadable file from the environment fails only when it is used. `recover --undo`, for example,
         // needs no key.
         return 'owner';
       });
-      files.set(role, [...(files.get(role) ?? []), file]);
+      filesByRole.set(role, [...(filesByRole.get(role) ?? []), file]);
     }
-    for (const [role, filesOfRole] of files) {
+    for (const [role, filesOfRole] of filesByRole) {
       const option = optionByRole[role];
       if (option === undefined || !(option in values)) {
         // A key from the environment, or one of several, may be meant for other commands.
-        if (files.size > 1 || source !== 'command line') continue;
-        if (any === 'keyFile') throw needsOwnerError(role);
+        if (filesByRole.size > 1 || source !== 'command line') continue;
+        if (anyRoleOption === 'keyFile') throw needsOwnerError(role);
         throw new UsageError(
           `${filesOfRole[0]} is a ${describeRole(role)} key, which cannot back up: give a writer key or the owner key.`,
         );

@@ -7,7 +7,7 @@ import { type diffOptions } from '../commands/diff.ts';
 import { UsageError } from '../usage-error.ts';
 import { resolveRestorePoint } from './resolve-restore-point.ts';
 import { etcdConnection } from './etcd-connection.ts';
-import { type ReadWithThaw, catchColdStorageExit, viewNamedSnapshot } from './with-snapshot-view.ts';
+import { type ReadWithThaw, catchColdStorageExit, withNamedSnapshotView } from './with-snapshot-view.ts';
 import { withStore } from './with-store.ts';
 
 type SidesInvocation = Invocation<typeof diffOptions>;
@@ -48,7 +48,7 @@ export async function withDiffSides(
     );
   const requestedSides = [{ ...firstSide, revision: firstSide.revision ?? revision, time }, ...otherSides];
   if (!sides.some(({ is }) => is === 'snapshot'))
-    return openSides(invocation, requestedSides, undefined, work);
+    return withOpenedSides(invocation, requestedSides, undefined, work);
   if (store === undefined) {
     const { name } = sides.find(({ is }) => is === 'snapshot')!;
     throw new UsageError(
@@ -58,13 +58,13 @@ export async function withDiffSides(
   }
   return catchColdStorageExit(() =>
     withStore({ ...invocation, options: { ...invocation.options, store } }, 'decrypt', (openedStore, ring) =>
-      openSides(invocation, requestedSides, { store: openedStore, ring }, work),
+      withOpenedSides(invocation, requestedSides, { store: openedStore, ring }, work),
     ),
   );
 }
 
 /** Opens the sides in order, and closes them in reverse order. */
-async function openSides(
+async function withOpenedSides(
   invocation: SidesInvocation,
   [side, ...otherSides]: readonly Side[],
   store: { readonly store: Store; readonly ring: KeyRing } | undefined,
@@ -73,7 +73,7 @@ async function openSides(
   if (side === undefined) return work([]);
   const { is, name: reference, ...pointOptions } = side;
   const openRemainingSides = (openedSide: Omit<OpenedSide, 'is'>): Promise<ExitCode> =>
-    openSides(invocation, otherSides, store, (remainingSides) =>
+    withOpenedSides(invocation, otherSides, store, (remainingSides) =>
       work([{ is, ...openedSide }, ...remainingSides]),
     );
   if (is === 'snapshot') {
@@ -84,11 +84,11 @@ async function openSides(
       { time: undefined, ...pointOptions, cluster },
       invocation,
     );
-    return viewNamedSnapshot(invocation, { ...store!, ...restorePoint }, (view, readWithThaw, snapshot) =>
+    return withNamedSnapshotView(invocation, { ...store!, ...restorePoint }, (view, readWithThaw, snapshot) =>
       openRemainingSides({ view, reading: readWithThaw, snapshot }),
     );
   }
-  const view = await openView(invocation, side);
+  const view = await openLiveOrLocalView(invocation, side);
   try {
     return await openRemainingSides({ view, reading: (_, readData) => readData() });
   } finally {
@@ -96,7 +96,10 @@ async function openSides(
   }
 }
 
-async function openView(invocation: SidesInvocation, { is, name, revision }: Side): Promise<KeyView> {
+async function openLiveOrLocalView(
+  invocation: SidesInvocation,
+  { is, name, revision }: Side,
+): Promise<KeyView> {
   const { report, signal } = invocation;
   if (is === 'live') return viewCluster(await etcdConnection(invocation), { revision, signal });
   return (is === 'folder' ? viewDataDir : viewFile)(name, { revision, signal, warn: report.warn });

@@ -31,15 +31,15 @@ export async function etcdConnection({
   readonly report: Pick<Report, 'warn'>;
   readonly environment: Environment;
 }): Promise<EtcdConnection> {
-  checkEtcdctlVariables(environment, sourceOf, report);
+  reportIgnoredEtcdctlVariables(environment, sourceOf, report);
   if (options.endpoints.length === 0) throw new UsageError('--endpoints is empty.');
   options.endpoints.forEach(parseEndpoint);
   const tls = resolveTls(options);
-  const isUnspecified = sourceOf('endpoints') === 'default' && tls === undefined;
+  const hasNoEndpointOrTlsOptions = sourceOf('endpoints') === 'default' && tls === undefined;
   return {
     endpoints: options.endpoints,
     tls,
-    ...(isUnspecified && (await findPresetConnection(options))),
+    ...(hasNoEndpointOrTlsOptions && (await findPresetConnection(options))),
     auth: await resolveAuth(options, sourceOf, report),
     dialTimeoutMs: options.dialTimeout,
     commandTimeoutMs: options.commandTimeout,
@@ -77,7 +77,7 @@ async function findPresetConnection({
 }
 
 /** Variables of etcdctl that say neither which cluster to use nor how to sign in, or that only refine DNS discovery. */
-const IRRELEVANT =
+const IRRELEVANT_ETCDCTL_VARIABLES =
   /^ETCDCTL_(API|DEBUG|HEX|WRITE_OUT|KEEPALIVE_TIME(OUT)?|MAX_(RECV|REQUEST)_BYTES|WATCH_\w+|DISCOVERY_SRV_NAME|INSECURE_DISCOVERY)$/;
 
 /** Variables of etcdctl v2, and the options that replace them. */
@@ -92,7 +92,7 @@ const V2_VARIABLES: Readonly<Record<string, keyof typeof etcdOptions>> = {
  * Names every `ETCDCTL_*` variable that is set and would be ignored. One that selects the cluster is an error when no
  * endpoints are given, because the default endpoint could belong to another cluster.
  */
-function checkEtcdctlVariables(
+function reportIgnoredEtcdctlVariables(
   environment: Environment,
   sourceOf: (name: keyof typeof etcdOptions) => Source,
   { warn }: Pick<Report, 'warn'>,
@@ -103,7 +103,7 @@ function checkEtcdctlVariables(
       !name.startsWith('ETCDCTL_') ||
       value === '' ||
       supportedVariables.includes(name) ||
-      IRRELEVANT.test(name)
+      IRRELEVANT_ETCDCTL_VARIABLES.test(name)
     )
       continue;
     if (name === 'ETCDCTL_DISCOVERY_SRV' && sourceOf('endpoints') === 'default') {
@@ -180,13 +180,13 @@ async function resolveAuth(
   if (otherSources.length > 0)
     throw new UsageError('The password is given in more than one way.', 'Give it once.');
   // A pipe or a terminal cannot be read a second time.
-  const isInFile =
+  const isPasswordInRegularFile =
     passwordSource.read === readFromFile &&
     statSync(passwordFile!, { throwIfNoEntry: false })?.isFile() === true;
   return {
     user,
     password: await passwordSource.read!(),
-    rereadPassword: isInFile ? readFromFile : undefined,
+    rereadPassword: isPasswordInRegularFile ? readFromFile : undefined,
   };
 }
 

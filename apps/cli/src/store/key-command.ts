@@ -1,19 +1,19 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
-import { provideSecretFile } from '@etcd-kloset/kloset';
+import { registerInMemorySecret } from '@etcd-kloset/kloset';
 import { CliError } from '../cli-error.ts';
 import { type Options } from '../options/option.ts';
 import { type Environment, type ResolvedOptions } from '../options/resolve-options.ts';
 
 /** Messages use this in place of a file name. They do not repeat the command, which may contain a token. */
-const OUTPUT_NAME = '<(--key-command)';
+const PSEUDO_FILE_NAME = '<(--key-command)';
 
 const KEY_OPTIONS = ['keyFile', 'identityFile', 'passphraseFile', 'writerKeyFile', 'keeperKeyFile'];
 const WRITER_OR_MAINTENANCE_KEY = /^[ \t]*ETCD-KLOSET-.*$/gm;
 
-export function isKeyCommandOutput(file: string): boolean {
-  return file.startsWith(OUTPUT_NAME);
+export function isKeyCommandPseudoFile(file: string): boolean {
+  return file.startsWith(PSEUDO_FILE_NAME);
 }
 
 /**
@@ -29,25 +29,25 @@ export async function addKeysFromCommand(
   const { values, sourceOf } = resolved;
   const source = sourceOf('keyCommand');
   // `recover --undo`, for example, needs neither a store nor a key.
-  const isUnneeded =
+  const isKeyCommandUnneeded =
     KEY_OPTIONS.some((name) => sourceOf(name) === 'command line') ||
     ('store' in values && values['store'] === undefined);
-  if (source === 'environment' && isUnneeded) return resolved;
-  const keys = splitKeys(await runKeyCommand(values['keyCommand'] as string, environment, signal));
-  const files = keys.map((key, index) => {
-    const name = index === 0 ? OUTPUT_NAME : `${OUTPUT_NAME}#${index + 1}`;
-    provideSecretFile(name, key);
+  if (source === 'environment' && isKeyCommandUnneeded) return resolved;
+  const keys = splitOutputIntoKeys(await runKeyCommand(values['keyCommand'] as string, environment, signal));
+  const pseudoFileNames = keys.map((key, index) => {
+    const name = index === 0 ? PSEUDO_FILE_NAME : `${PSEUDO_FILE_NAME}#${index + 1}`;
+    registerInMemorySecret(name, key);
     return name;
   });
   const givenFiles = sourceOf('keyFile') === source ? (values['keyFile'] as readonly string[]) : [];
   return {
-    values: { ...values, keyFile: [...givenFiles, ...files] },
+    values: { ...values, keyFile: [...givenFiles, ...pseudoFileNames] },
     sourceOf: (name) => (name === 'keyFile' ? source : sourceOf(name)),
   };
 }
 
 /** Each writer or maintenance key is one line. The remaining lines are an identity file, unless they are only comments. */
-function splitKeys(output: string): string[] {
+function splitOutputIntoKeys(output: string): string[] {
   const remainder = output.replace(WRITER_OR_MAINTENANCE_KEY, '');
   const keys = [...(output.match(WRITER_OR_MAINTENANCE_KEY) ?? [])];
   if (/^\s*[^#\s]/m.test(remainder)) keys.push(remainder);

@@ -2,7 +2,7 @@ import { constants } from 'node:fs';
 import { access, lstat } from 'node:fs/promises';
 import path from 'node:path';
 import {
-  checkRecipient,
+  requireValidRecipient,
   generateIdentity,
   isPostQuantum,
   KEY_FOLDER,
@@ -66,7 +66,10 @@ export function toOwnerDocument({ keyFile, label, kind, recipient, file, postQua
  * @throws KlosetStoreError `key.bad-recipient`, `key.bad-label`, `key.file-exists`, `key.file-failed`,
  * `key.unreadable`
  */
-export async function planOwners(ownerOptions: OwnerOptions, report: Report): Promise<NewOwner[]> {
+export async function parseAndValidateNewOwners(
+  ownerOptions: OwnerOptions,
+  report: Report,
+): Promise<NewOwner[]> {
   const owners: NewOwner[] = [];
   for (const text of ownerOptions.recipient) owners.push(await parseRecipient(text));
   for (const file of ownerOptions.passphraseFiles) {
@@ -75,7 +78,7 @@ export async function planOwners(ownerOptions: OwnerOptions, report: Report): Pr
     owners.push({ kind: 'passphrase', label: labelFromFileName(file), passphrase, file: path.resolve(file) });
   }
   for (const file of ownerOptions.generateIdentity) {
-    await requireNewFile(file);
+    await requireFileCanBeCreated(file);
     owners.push({
       kind: 'identity',
       label: labelFromFileName(file),
@@ -95,7 +98,7 @@ export async function planOwners(ownerOptions: OwnerOptions, report: Report): Pr
  *
  * @param onIdentity called as soon as an identity file exists, because the file remains if a later step fails
  */
-export async function createOwner(
+export async function createOwnerKeyFile(
   bundle: MasterBundle,
   owner: NewOwner,
   onIdentity: (file: string) => void,
@@ -136,7 +139,7 @@ async function parseRecipient(argument: string): Promise<NewOwner> {
   const text = argument.trim();
   const separatorIndex = text.indexOf('=');
   const recipient = text.slice(separatorIndex + 1);
-  await checkRecipient(recipient);
+  await requireValidRecipient(recipient);
   // All recipients start alike, so the label uses the last characters.
   const label = separatorIndex < 0 ? `recipient-${recipient.slice(-6)}` : text.slice(0, separatorIndex);
   keyFileName(label, new Uint8Array(0));
@@ -157,7 +160,7 @@ export function labelFromFileName(file: string): string {
 /**
  * Fails early, before anything is created. The file is later created with O_EXCL, which is the real guard.
  */
-async function requireNewFile(file: string): Promise<void> {
+async function requireFileCanBeCreated(file: string): Promise<void> {
   try {
     await lstat(file);
   } catch (error) {

@@ -26,14 +26,14 @@ export async function testObjectLocks(
   {
     report,
     signal,
-    isNew,
+    isNew: isNewStore,
   }: { readonly report: Report; readonly signal: AbortSignal; readonly isNew: boolean },
 ): Promise<LocksDocument> {
-  const lockStatus = await inspectObjectLocks(storage, signal, isNew);
+  const lockStatus = await inspectObjectLocks(storage, signal, isNewStore);
   if (lockStatus === undefined) return null;
-  if (isNew) requireRequestedLocksEnforced(storage, lockStatus);
+  if (isNewStore) requireRequestedLocksEnforced(storage, lockStatus);
   const requestedLock = storage.lock?.requestedTerms;
-  const { enforced, byDefault, enabled, versioned, reason } = lockStatus;
+  const { enforced, byDefault: bucketDefaultLock, enabled, versioned, reason } = lockStatus;
   if (enforced === false && requestedLock !== undefined) {
     report.warn(`the store URL requests locks, but they are not enforced: ${reason ?? 'unknown reason'}`);
   }
@@ -42,7 +42,7 @@ export async function testObjectLocks(
   }
   return {
     asked: requestedLock ?? null,
-    byDefault: byDefault ?? null,
+    byDefault: bucketDefaultLock ?? null,
     enabled,
     versioned,
     enforced: enforced ?? null,
@@ -56,12 +56,12 @@ export async function testObjectLocks(
 async function inspectObjectLocks(
   storage: Storage,
   signal: AbortSignal,
-  isNew: boolean,
+  isNewStore: boolean,
 ): Promise<LockReport | undefined> {
   try {
     return await testLockEnforcement(storage, signal);
   } catch (error) {
-    if (isNew || !isStorageError(error)) throw error;
+    if (isNewStore || !isStorageError(error)) throw error;
     const reason = describeError(error);
     return { enabled: false, byDefault: undefined, versioned: false, enforced: undefined, reason };
   }
@@ -69,14 +69,14 @@ async function inspectObjectLocks(
 
 export function formatLocks(locks: LocksDocument): string {
   if (locks === null) return 'none: this storage has no object locks';
-  const { asked, byDefault, enforced, enabled, versioned, reason } = locks;
+  const { asked: requestedLock, byDefault: bucketDefaultLock, enforced, enabled, versioned, reason } = locks;
   const versions = versioned ? 'older versions are kept' : 'no older versions are kept';
   if (enforced === false) return `none: ${reason ?? 'not enforced'}; ${versions}`;
   if (enforced === null && !enabled) return `unknown: ${reason ?? 'could not be tested'}`;
-  const terms = asked ?? byDefault;
+  const terms = requestedLock ?? bucketDefaultLock;
   const lockText =
     terms === null
       ? 'nothing is locked unless the store URL requests it (lock=compliance:30d)'
-      : `new objects are locked for ${plural(terms.days, 'day')} in ${terms.mode} mode, as set by the ${asked === null ? 'bucket' : 'store URL'}`;
+      : `new objects are locked for ${plural(terms.days, 'day')} in ${terms.mode} mode, as set by the ${requestedLock === null ? 'bucket' : 'store URL'}`;
   return `${enforced === true ? 'enforced (tested)' : 'enabled, but could not be tested'}; ${lockText}; ${versions}`;
 }

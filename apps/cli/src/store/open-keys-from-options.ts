@@ -1,7 +1,7 @@
 import path from 'node:path';
 import {
   openCredentialFile,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
   createOwnerRing,
   readKeyFiles,
   readOwnerSecrets as readOwnerFiles,
@@ -12,8 +12,8 @@ import {
 } from '@etcd-kloset/kloset';
 import { type Source } from '../options/resolve-options.ts';
 import { type Report } from '../output/report.ts';
-import { isKeyCommandOutput } from './key-command.ts';
-import { verifyStoreIdentity, rememberStore, requireStoreId } from './store-identity.ts';
+import { isKeyCommandPseudoFile } from './key-command.ts';
+import { verifyStoreIdentity, addToKnownStores, requireStoreId } from './store-identity.ts';
 import { UsageError } from '../usage-error.ts';
 
 /** The key options of a command that needs the owner key. */
@@ -36,7 +36,7 @@ export interface GivenKeys extends GivenOwnerKeys {
  */
 export type KeyPurpose = 'read' | 'backup' | 'keep' | 'decrypt';
 
-const ADVICE: Readonly<Record<KeyPurpose, string>> = {
+const MISSING_KEY_ADVICE: Readonly<Record<KeyPurpose, string>> = {
   read: 'Give any key of the store with --key-file, or --passphrase-file.',
   backup:
     'Give a writer key (see `etcd-kloset keys writer`) or the owner key with --key-file, or --passphrase-file.',
@@ -64,13 +64,13 @@ export function chooseKey(
       keeper: isGiven('keeperKeyFile', source),
       owner: isGiven('identityFile', source) || isGiven('passphraseFile', source),
     };
-    const order = {
+    const rolePreferenceByPurpose = {
       read: ['keeper', 'writer', 'owner'],
       backup: ['writer', 'owner', 'keeper'],
       keep: ['keeper', 'owner', 'writer'],
       decrypt: ['owner', 'writer', 'keeper'],
     } as const;
-    const chosenRole = order[keyPurpose].find((role) => isRoleGiven[role]);
+    const chosenRole = rolePreferenceByPurpose[keyPurpose].find((role) => isRoleGiven[role]);
     if (chosenRole !== undefined) return chosenRole;
   }
   return undefined;
@@ -114,7 +114,7 @@ export async function openGivenKey(
   keyContext: KeyContext,
 ): Promise<KeyRing> {
   const ring = await openGivenKeyIfAny(store, keyPurpose, keyContext);
-  if (ring === undefined) throw new UsageError('No key was given.', ADVICE[keyPurpose]);
+  if (ring === undefined) throw new UsageError('No key was given.', MISSING_KEY_ADVICE[keyPurpose]);
   return ring;
 }
 
@@ -132,7 +132,7 @@ export async function openGivenKeyIfAny(
       const file = (role === 'writer' ? keyContext.given.writerKeyFile : keyContext.given.keeperKeyFile)!;
       const ring = await openCredentialFile(store, file, role, keyContext.report.warn);
       // A writer or maintenance key is valid for one store only, so this store is authentic.
-      await rememberStore(store, keyContext.environment);
+      await addToKnownStores(store, keyContext.environment);
       await store.restoreRootFiles?.();
       return ring;
     }
@@ -155,7 +155,7 @@ export async function openOwnerBundle(
   isReadOnlyCommand = false,
 ): Promise<MasterBundle> {
   const secrets = keyContext.secrets ?? (await readOwnerSecrets(keyContext));
-  const bundle = await openOwnerKeys(store, secrets, keyContext.signal, keyContext.keyFiles);
+  const bundle = await decryptMasterKeysAsOwner(store, secrets, keyContext.signal, keyContext.keyFiles);
   const { environment, report, storeIdOption } = keyContext;
   await verifyStoreIdentity(store, {
     storeId: keyContext.given.storeId,
@@ -188,7 +188,7 @@ export async function readOwnerSecrets({
     report.warn,
   );
   if (secrets.identities.length + secrets.passphrases.length === 0) {
-    throw new UsageError('No key was given.', ADVICE.decrypt);
+    throw new UsageError('No key was given.', MISSING_KEY_ADVICE.decrypt);
   }
   return secrets;
 }
@@ -208,7 +208,7 @@ type OwnerKeyOptions = Pick<GivenOwnerKeys, 'identityFile' | 'passphraseFile'> &
 
 /** Returns the owner key arguments for a suggested command, with absolute paths. */
 export function buildOwnerKeyArguments(options: OwnerKeyOptions): string[] {
-  const { keyFile, keyCommand, passphraseFile } = listOwnerKeyOptions(options);
+  const { keyFile, keyCommand, passphraseFile } = buildSuggestedOwnerKeyOptions(options);
   return [
     ...keyFile.flatMap((file) => ['--key-file', file]),
     ...(keyCommand === undefined ? [] : ['--key-command', keyCommand]),
@@ -217,20 +217,20 @@ export function buildOwnerKeyArguments(options: OwnerKeyOptions): string[] {
 }
 
 /** Returns the store and the owner key as options of `suggestCommand`, with absolute paths. */
-export function listStoreOptions(
+export function buildSuggestedStoreAndKeyOptions(
   options: OwnerKeyOptions & { readonly store: string | undefined },
-): ReturnType<typeof listOwnerKeyOptions> & { store: string } {
-  return { store: buildStoreArguments(options.store)[1]!, ...listOwnerKeyOptions(options) };
+): ReturnType<typeof buildSuggestedOwnerKeyOptions> & { store: string } {
+  return { store: buildStoreArguments(options.store)[1]!, ...buildSuggestedOwnerKeyOptions(options) };
 }
 
-function listOwnerKeyOptions({ identityFile, keyCommand, passphraseFile }: OwnerKeyOptions): {
+function buildSuggestedOwnerKeyOptions({ identityFile, keyCommand, passphraseFile }: OwnerKeyOptions): {
   keyFile: string[];
   keyCommand: string | undefined;
   passphraseFile: string[];
 } {
   return {
-    keyFile: identityFile.filter((file) => !isKeyCommandOutput(file)).map((file) => path.resolve(file)),
-    keyCommand: identityFile.some(isKeyCommandOutput) ? keyCommand : undefined,
+    keyFile: identityFile.filter((file) => !isKeyCommandPseudoFile(file)).map((file) => path.resolve(file)),
+    keyCommand: identityFile.some(isKeyCommandPseudoFile) ? keyCommand : undefined,
     passphraseFile: passphraseFile.map((file) => path.resolve(file)),
   };
 }

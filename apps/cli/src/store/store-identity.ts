@@ -1,7 +1,7 @@
 import { appendFile, open, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type OpenStoreOptions, type Store } from '@etcd-kloset/kloset';
-import { chownFile, makeFolderForOwner, type Owner, type Storage } from '@etcd-kloset/storage';
+import { chownFile, createFolderInheritingOwner, type Owner, type Storage } from '@etcd-kloset/storage';
 import { CliError } from '../cli-error.ts';
 import { type Report } from '../output/report.ts';
 import { resolveXdgFolder } from './cache-folder.ts';
@@ -66,27 +66,39 @@ export function requireStoreId({ id, storage }: Store, expectedId: string | unde
  */
 export async function verifyStoreIdentity(store: Store, expected: Expected): Promise<void> {
   const { id, storage } = store;
-  const { storeId, storeIdOption = '--store-id', named, isReadOnlyCommand, environment, report } = expected;
+  const {
+    storeId,
+    storeIdOption = '--store-id',
+    named: identityFileStoreIds,
+    isReadOnlyCommand,
+    environment,
+    report,
+  } = expected;
   requireStoreId(store, storeId);
-  const ifYours = `If you trust this store, run the command again and add ${storeIdOption} ${id}`;
+  const trustAdvice = `If you trust this store, run the command again and add ${storeIdOption} ${id}`;
   const knownStores = openKnownStores(environment);
   const knownIds = await knownStores.at(storage.url);
   if (storeId === undefined && knownIds.length > 0 && !knownIds.includes(id)) {
     const sentence = `the store in ${storage.url} has changed: its id is ${id}, and was ${knownIds.at(-1)!}`;
     if (!isReadOnlyCommand) {
       throw new CliError('store.changed', sentence, {
-        advice: `Unless this is another store of yours, such as on another disk, it has been replaced and its contents may be forged. ${ifYours}`,
+        advice: `Unless this is another store of yours, such as on another disk, it has been replaced and its contents may be forged. ${trustAdvice}`,
         context: { store: storage.url },
       });
     }
-    report.warnLoudly([sentence, MAY_BE_FORGED, ifYours]);
+    report.warnLoudly([sentence, MAY_BE_FORGED, trustAdvice]);
     return;
   }
-  if (storeId === undefined && knownIds.length === 0 && named.length > 0 && !named.includes(id)) {
+  if (
+    storeId === undefined &&
+    knownIds.length === 0 &&
+    identityFileStoreIds.length > 0 &&
+    !identityFileStoreIds.includes(id)
+  ) {
     report.warnLoudly([
-      `the identity file was created for the store ${named.join(', ')}, but the store in ${storage.url} is ${id}`,
+      `the identity file was created for the store ${identityFileStoreIds.join(', ')}, but the store in ${storage.url} is ${id}`,
       MAY_BE_FORGED,
-      ifYours,
+      trustAdvice,
     ]);
     return;
   }
@@ -97,7 +109,7 @@ export async function verifyStoreIdentity(store: Store, expected: Expected): Pro
  * Records the id of a store that is known to be authentic: it was just created, or a writer or maintenance
  * key matched it.
  */
-export async function rememberStore(
+export async function addToKnownStores(
   { id, storage }: Store,
   environment: Expected['environment'],
 ): Promise<void> {
@@ -145,7 +157,7 @@ export function openKnownStores(environment: Environment): KnownStores {
     async add(address, id) {
       if (file === undefined || (await findIdsAtAddress(address)).includes(id)) return;
       try {
-        const owner = await makeFolderForOwner(path.dirname(file), 0o700);
+        const owner = await createFolderInheritingOwner(path.dirname(file), 0o700);
         if (owner !== undefined) await createFileWithOwner(file, owner);
         // A single write keeps lines of concurrent processes from interleaving.
         await appendFile(file, `${id} ${normalizeLocation(address, environment)}\n`, { mode: 0o600 });

@@ -55,7 +55,7 @@ export async function withSnapshotView(
         invocation,
       );
       const { options, report, signal } = invocation;
-      return viewNamedSnapshot(
+      return withNamedSnapshotView(
         invocation,
         { store, ring, ...restorePoint },
         async (view, readWithThaw, snapshot) => {
@@ -80,7 +80,7 @@ interface SnapshotSelection {
 type ThawInvocation = Parameters<typeof thawIfNeeded>[1];
 
 /** Must be called within {@link catchColdStorageExit}. */
-export async function viewNamedSnapshot(
+export async function withNamedSnapshotView(
   invocation: ThawInvocation & { readonly options: Pick<LookInvocation['options'], 'cluster'> },
   { store, ring, reference, revision }: SnapshotSelection,
   work: ViewHandler,

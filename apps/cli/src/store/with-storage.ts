@@ -42,13 +42,13 @@ export async function withStoragePromise<T>(
       if (tries > 1) report.warn(`${error.message} Trying again in ${(pauseMs / 1000).toFixed(1)} s.`);
     },
   };
-  const storageEnd = new AbortController();
-  const storagePromise = openStorageWithRetry(url, { create, signal: storageEnd.signal }, policy);
+  const abortController = new AbortController();
+  const storagePromise = openStorageWithRetry(url, { create, signal: abortController.signal }, policy);
   storagePromise.catch(() => undefined);
   try {
     return await work(storagePromise);
   } finally {
-    storageEnd.abort();
+    abortController.abort();
     const storage = await storagePromise.catch(() => undefined);
     const endpointOverride = storage && describeEndpointOverride(storage);
     if (endpointOverride !== undefined) report.note(endpointOverride);

@@ -2,7 +2,7 @@ import {
   openStore,
   readCredentialRing,
   requireCurrentMaintenanceKey,
-  requireSameStore,
+  requireKeyBelongsToStore,
   type KeyRing,
   type RecoveredObject,
   type Store,
@@ -11,7 +11,7 @@ import { type Storage } from '@etcd-kloset/storage';
 import { type Source } from '../options/resolve-options.ts';
 import { type Report } from '../output/report.ts';
 import { resolveCacheFolder, resolveRemoteCacheFolder, type CacheOptions } from './cache-folder.ts';
-import { buildStoreOpeningOptions, rememberStore, requireStoreId } from './store-identity.ts';
+import { buildStoreOpeningOptions, addToKnownStores, requireStoreId } from './store-identity.ts';
 import {
   chooseKey,
   openGivenKey,
@@ -58,7 +58,7 @@ export async function withStore<T>(
  * `work` starts while the store is still opening. With the owner key it must wait, because the master keys
  * are in the store.
  */
-export async function withOpeningStore<T>(
+export async function withStorePromiseForBackup<T>(
   invocation: StoreInvocation,
   work: (store: Store | Promise<Store>, ring: KeyRing) => Promise<T>,
 ): Promise<T> {
@@ -70,8 +70,8 @@ export async function withOpeningStore<T>(
     const store = opening.then(async (storage) => {
       const openedStore = await openStoreWithCache(storage, invocation);
       requireStoreId(openedStore, options.storeId);
-      requireSameStore(openedStore, ring, file);
-      await rememberStore(openedStore, environment);
+      requireKeyBelongsToStore(openedStore, ring, file);
+      await addToKnownStores(openedStore, environment);
       await openedStore.restoreRootFiles?.();
       return openedStore;
     });

@@ -145,11 +145,11 @@ async function loadPrices(file: string | undefined, url: string): Promise<PriceL
  */
 function buildRerunCommand({ words, options }: ThawInvocation, { frozen }: ThawPlan): string {
   const keptWords = words.filter((word) => !/^--(no-)?(thaw-)?plan(=|$)/.test(word));
-  const isToBeAsked = frozen.objects > 0 && options.thaw === undefined;
+  const needsThawOption = frozen.objects > 0 && options.thaw === undefined;
   // Options must come before `--`.
-  const end = keptWords.includes('--') ? keptWords.indexOf('--') : keptWords.length;
+  const endOfOptionsIndex = keptWords.includes('--') ? keptWords.indexOf('--') : keptWords.length;
   return shellCommand([
     PROGRAM,
-    ...keptWords.toSpliced(end, 0, ...(isToBeAsked ? ['--thaw', 'standard'] : [])),
+    ...keptWords.toSpliced(endOfOptionsIndex, 0, ...(needsThawOption ? ['--thaw', 'standard'] : [])),
   ]);
 }

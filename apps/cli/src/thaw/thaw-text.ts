@@ -66,21 +66,28 @@ export function toThawDocument({ plan, ready, estimates, asked, next }: PlannedT
 /** Formats a retrieval plan: the state of the chunks, the available tiers, and the command to run next. */
 export function formatThawPlan({ plan, ready, estimates, asked, next }: PlannedThaw): string {
   const { hot, frozen, thawing, thawed, absent } = plan;
-  const isAnythingLeft = estimates.some(({ requests }) => requests > 0);
+  const hasChunksToRequest = estimates.some(({ requests }) => requests > 0);
   return [
-    `needs ${plural(sumPlanAmounts(plan).objects, 'chunk')}, ${formatBytes(sumPlanAmounts(plan).bytes)}, in ${plan.url}`,
+    `needs ${plural(sumChunksAndBytes(plan).objects, 'chunk')}, ${formatBytes(sumChunksAndBytes(plan).bytes)}, in ${plan.url}`,
     formatFields([
-      ['readable', formatAmount(hot)],
-      ['thawed', formatAmount(thawed) && `${formatAmount(thawed)}${formatExpiry(thawed.until)}`],
-      ['thawing', formatAmount(thawing)],
-      ['frozen', formatAmount(frozen) && `${formatAmount(frozen)} (${formatStorageClasses(plan)})`],
+      ['readable', formatChunkCountAndSize(hot)],
+      [
+        'thawed',
+        formatChunkCountAndSize(thawed) && `${formatChunkCountAndSize(thawed)}${formatExpiry(thawed.until)}`,
+      ],
+      ['thawing', formatChunkCountAndSize(thawing)],
+      [
+        'frozen',
+        formatChunkCountAndSize(frozen) &&
+          `${formatChunkCountAndSize(frozen)} (${formatStorageClasses(plan)})`,
+      ],
       ['missing', absent.length === 0 ? undefined : plural(absent.length, 'chunk')],
     ]),
-    ...(isAnythingLeft && asked === undefined
-      ? ['', formatTiers(estimates), ...formatPriceSource(estimates)]
+    ...(hasChunksToRequest && asked === undefined
+      ? ['', formatRetrievalTierTable(estimates), ...formatPriceSource(estimates)]
       : []),
     '',
-    ...(asked === undefined ? [] : [formatRequested(asked)]),
+    ...(asked === undefined ? [] : [formatRequestedRetrieval(asked)]),
     ...(next === undefined
       ? [ready ? 'All chunks are readable.' : '']
       : [asked === undefined ? 'No retrieval was requested. Continue with:' : 'Continue with:', `  ${next}`]),
@@ -90,7 +97,7 @@ export function formatThawPlan({ plan, ready, estimates, asked, next }: PlannedT
     .trimEnd();
 }
 
-function sumPlanAmounts({ hot, frozen, thawing, thawed }: ThawPlan): Amount {
+function sumChunksAndBytes({ hot, frozen, thawing, thawed }: ThawPlan): Amount {
   const amounts = [hot, frozen, thawing, thawed];
   return {
     objects: amounts.reduce((sum, { objects }) => sum + objects, 0),
@@ -98,7 +105,7 @@ function sumPlanAmounts({ hot, frozen, thawing, thawed }: ThawPlan): Amount {
   };
 }
 
-function formatAmount({ objects, bytes }: Amount): string | undefined {
+function formatChunkCountAndSize({ objects, bytes }: Amount): string | undefined {
   return objects === 0 ? undefined : `${plural(objects, 'chunk')}, ${formatBytes(bytes)}`;
 }
 
@@ -114,7 +121,7 @@ function formatStorageClasses({ cold }: ThawPlan): string {
   return [...counts].map(([name, count]) => `${formatCount(count)} in ${name}`).join(', ');
 }
 
-function formatTiers(estimates: readonly ThawEstimate[]): string {
+function formatRetrievalTierTable(estimates: readonly ThawEstimate[]): string {
   return formatTable(
     [
       { title: '  --thaw' },
@@ -141,10 +148,10 @@ function formatTiers(estimates: readonly ThawEstimate[]): string {
 export function formatRetrievalTime(usualTime: UsualTime | undefined): string {
   if (usualTime === undefined) return 'unknown';
   const { leastMs, mostMs } = usualTime;
-  const isShort = mostMs < 3_600_000;
+  const isUnderOneHour = mostMs < 3_600_000;
   const toMinutesOrHours = (ms: number): string =>
-    formatCount(Math.round(ms / (isShort ? 60_000 : 3_600_000)));
-  const unit = isShort ? 'minutes' : 'hours';
+    formatCount(Math.round(ms / (isUnderOneHour ? 60_000 : 3_600_000)));
+  const unit = isUnderOneHour ? 'minutes' : 'hours';
   return leastMs === 0
     ? `within ${toMinutesOrHours(mostMs)} ${unit}`
     : `in ${toMinutesOrHours(leastMs)} to ${toMinutesOrHours(mostMs)} ${unit}`;
@@ -165,7 +172,7 @@ function formatPriceSource(estimates: readonly ThawEstimate[]): string[] {
   ];
 }
 
-function formatRequested({ asked, underWay, readable }: NonNullable<PlannedThaw['asked']>): string {
+function formatRequestedRetrieval({ asked, underWay, readable }: NonNullable<PlannedThaw['asked']>): string {
   return (
     `Requested retrieval of ${plural(asked, 'chunk')}` +
     (underWay > 0 ? `; ${formatCount(underWay)} already in progress` : '') +

@@ -47,9 +47,16 @@ function classifyChange({ then, now }: KeyPair): Change {
 }
 
 /** Formats the plan that the user is asked to confirm. */
-export function formatPreview(facts: WriteBackContext): string {
-  const { then, now, summary, plan, objects, endpoints } = facts;
-  const { writes, left, skippedLeased, same, changed } = plan;
+export function formatPreview(writeBackContext: WriteBackContext): string {
+  const {
+    then: snapshotView,
+    now: liveView,
+    summary,
+    plan,
+    objects: kubernetesObjectWrites,
+    endpoints,
+  } = writeBackContext;
+  const { writes, left: skippedPairs, skippedLeased, same: unchangedCount, changed } = plan;
   // Destructive changes are listed first.
   const writesByChange = (['delete', 'overwrite', 'make'] as const).map(
     (change) => [change, writes.filter((pair) => classifyChange(pair) === change)] as const,
@@ -57,16 +64,16 @@ export function formatPreview(facts: WriteBackContext): string {
   const [deletedCount, overwrittenCount, createdCount] = writesByChange.map(([, pairs]) =>
     formatCount(pairs.length),
   );
-  const total = writes.length + changed.length + left.length + skippedLeased.length;
+  const total = writes.length + changed.length + skippedPairs.length + skippedLeased.length;
   return [
     formatFields([
       [
         'from',
-        `${then.title} of ${summary.cluster}, ${formatTime(summary.time)}, revision ${formatCount(then.revision)}`,
+        `${snapshotView.title} of ${summary.cluster}, ${formatTime(summary.time)}, revision ${formatCount(snapshotView.revision)}`,
       ],
       [
         'into',
-        `the cluster ${now.clusterId} at ${endpoints.join(', ')}, revision ${formatCount(now.revision)}`,
+        `the cluster ${liveView.clusterId} at ${endpoints.join(', ')}, revision ${formatCount(liveView.revision)}`,
       ],
     ]),
     ...(total === 0
@@ -82,7 +89,7 @@ export function formatPreview(facts: WriteBackContext): string {
             [
               ...writesByChange,
               ['skip', skippedLeased] as const,
-              ['skip', [...changed, ...left]] as const,
+              ['skip', [...changed, ...skippedPairs]] as const,
             ].flatMap(([action, pairs]) =>
               formatKeyRows(
                 action === 'make' ? 'create' : action,
@@ -93,16 +100,18 @@ export function formatPreview(facts: WriteBackContext): string {
           ),
         ]),
     ...(total > MAX_LINES ? ['--dry-run --json lists all of them'] : []),
-    `${createdCount} to create, ${overwrittenCount} to overwrite, ${deletedCount} to delete; ${plural(same, 'key')} unchanged`,
+    `${createdCount} to create, ${overwrittenCount} to overwrite, ${deletedCount} to delete; ${plural(unchangedCount, 'key')} unchanged`,
     ...formatTotalSize(writes),
     ...formatChangedByOthers(changed),
-    ...formatSkipped(left),
+    ...formatSkippedKeyCounts(skippedPairs),
     ...formatSkippedLeased(skippedLeased),
-    ...listLeaseNotes(facts),
-    ...formatKeptLeases(writes),
-    ...(objects.length === 0
+    ...listLeaseNotes(writeBackContext),
+    ...formatKeysKeepingNewerLease(writes),
+    ...(kubernetesObjectWrites.length === 0
       ? []
-      : [`${plural(objects.length, 'Kubernetes object')} will bypass the API server. ${STOP_FIRST}`]),
+      : [
+          `${plural(kubernetesObjectWrites.length, 'Kubernetes object')} will bypass the API server. ${STOP_API_SERVER_ADVICE}`,
+        ]),
   ].join('\n');
 }
 
@@ -123,7 +132,8 @@ function formatChangedByOthers(changed: readonly KeyPair[]): string[] {
  * owner is still missing. The API server keeps allocated addresses and ports in memory. And a watch that
  * breaks in the middle of a transaction resumes after that revision, so it misses the remaining objects.
  */
-export const STOP_FIRST = 'Stop that API server and its controllers first, and start them again afterwards';
+export const STOP_API_SERVER_ADVICE =
+  'Stop that API server and its controllers first, and start them again afterwards';
 
 function formatKeyRows(action: string, pairs: readonly KeyPair[], maxRows: number): string[][] {
   const rows = pairs
@@ -138,7 +148,7 @@ function formatKeyRows(action: string, pairs: readonly KeyPair[], maxRows: numbe
   return omittedCount === 0 ? rows : [...rows, [action, `… and ${plural(omittedCount, 'more key')}`, '', '']];
 }
 
-function formatSkipped(skippedPairs: readonly KeyPair[]): string[] {
+function formatSkippedKeyCounts(skippedPairs: readonly KeyPair[]): string[] {
   const newerKeyCount = skippedPairs.filter(({ then }) => then === undefined).length;
   const changedCount = skippedPairs.length - newerKeyCount;
   return [
@@ -160,8 +170,8 @@ function formatSkippedLeased(skippedPairs: readonly KeyPair[]): string[] {
   ];
 }
 
-function formatKeptLeases(writes: readonly KeyPair[]): string[] {
-  return formatUnwritten(
+function formatKeysKeepingNewerLease(writes: readonly KeyPair[]): string[] {
+  return formatKeyListWithAdvice(
     writes.filter(keepsLeaseAttachedSinceBackup),
     'will keep a lease that was attached after the snapshot',
     'etcd deletes such a key when the lease expires. To drop the lease, delete the key first and then write it back.',
@@ -186,7 +196,7 @@ function listLeaseNotes({ plan: { writes }, leases }: WriteBackContext): string[
 
 /** Formats the result of a completed write-back. */
 export function formatOutcome(
-  { now, plan, objects }: WriteBackContext,
+  { now: liveView, plan, objects: kubernetesObjectWrites }: WriteBackContext,
   { outcomes, backup, undo }: WriteBackResult,
 ): string {
   const filterByOutcome = (requiredOutcome: WriteOutcome): KeyPair[] =>
@@ -196,19 +206,19 @@ export function formatOutcome(
   const formatChangeCount = (change: Change): string =>
     formatCount(writtenPairs.filter((pair) => classifyChange(pair) === change).length);
   return [
-    `${plural(writtenPairs.length, 'key')} written into the cluster ${now.clusterId}: ${formatChangeCount('make')} created, ${formatChangeCount('overwrite')} overwritten, ${formatChangeCount('delete')} deleted`,
+    `${plural(writtenPairs.length, 'key')} written into the cluster ${liveView.clusterId}: ${formatChangeCount('make')} created, ${formatChangeCount('overwrite')} overwritten, ${formatChangeCount('delete')} deleted`,
     ...formatSkippedLeased(plan.skippedLeased),
-    ...formatUnwritten(
+    ...formatKeyListWithAdvice(
       changedKeys,
       'skipped, changed by another client in the meantime',
       'Run the command again to see the current state.',
     ),
-    ...formatUnwritten(
+    ...formatKeyListWithAdvice(
       tooLarge,
       'skipped, too large for the members',
       'Start the members with a higher --max-request-bytes, then run the command again.',
     ),
-    ...(objects.length === 0
+    ...(kubernetesObjectWrites.length === 0
       ? []
       : [
           'Start the API server and the controllers for these objects again, and restart any that kept running.',
@@ -218,7 +228,7 @@ export function formatOutcome(
   ].join('\n');
 }
 
-function formatUnwritten(pairs: readonly KeyPair[], reason: string, advice: string): string[] {
+function formatKeyListWithAdvice(pairs: readonly KeyPair[], reason: string, advice: string): string[] {
   if (pairs.length === 0) return [];
   const keys = pairs.slice(0, MAX_LINES).map(({ latin1 }) => `  ${formatKey(latin1)}`);
   const omittedCount = pairs.length - keys.length;
@@ -236,7 +246,7 @@ function formatUnwritten(pairs: readonly KeyPair[], reason: string, advice: stri
 export function formatInterruption(
   writes: readonly KeyPair[],
   outcomes: Outcomes,
-  { goOn, undo }: { readonly goOn: string; readonly undo: string },
+  { goOn: commandToResume, undo }: { readonly goOn: string; readonly undo: string },
 ): string {
   const allOutcomes = [...outcomes.values()];
   const writtenCount = allOutcomes.filter((outcome) => outcome === 'written').length;
@@ -245,7 +255,7 @@ export function formatInterruption(
     unknownCount === 0 ? '' : `; the outcome for ${plural(unknownCount, 'key')} is unknown`;
   const undoHint = writtenCount + unknownCount === 0 ? [] : [`To undo:\n  ${undo}`];
   return [
-    `${formatCount(writtenCount)} of ${plural(writes.length, 'key')} were written${unknownSuffix}. To resume:\n  ${goOn}`,
+    `${formatCount(writtenCount)} of ${plural(writes.length, 'key')} were written${unknownSuffix}. To resume:\n  ${commandToResume}`,
     ...undoHint,
   ].join('\n');
 }

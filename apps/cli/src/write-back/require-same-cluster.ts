@@ -25,15 +25,15 @@ interface ClusterCheckInvocation {
  * @throws CliError `write-back.other-cluster`
  */
 export async function requireSameCluster(
-  { then, now, summary, endpoints }: Compared,
+  { then: snapshotView, now: liveView, summary, endpoints }: Compared,
   { options, report }: ClusterCheckInvocation,
 ): Promise<void> {
   const { id, cluster, etcd } = summary;
-  const clusterDescription = `the cluster at ${endpoints.join(', ')} (id ${now.clusterId})`;
-  const hasSameId = etcd.clusterId === now.clusterId;
-  const rows = await compareCreateRevisions(then, now);
+  const clusterDescription = `the cluster at ${endpoints.join(', ')} (id ${liveView.clusterId})`;
+  const hasSameId = etcd.clusterId === liveView.clusterId;
+  const createRevisionVerdict = await compareCreateRevisions(snapshotView, liveView);
   if (options.targetCluster !== undefined && options.targetCluster !== cluster) {
-    if (hasSameId && rows === 'same') {
+    if (hasSameId && createRevisionVerdict === 'same') {
       report.warnLoudly([
         `${clusterDescription} is the source of snapshot ${id}: it is ${cluster}, not ${options.targetCluster}`,
       ]);
@@ -41,14 +41,14 @@ export async function requireSameCluster(
     return;
   }
   if (hasSameId) {
-    if (rows === 'other') {
+    if (createRevisionVerdict === 'other') {
       report.warn(
         `${clusterDescription} has recreated its keys since snapshot ${id}, or is a different cluster: check --endpoints`,
       );
     }
     return;
   }
-  if (rows === 'same') {
+  if (createRevisionVerdict === 'same') {
     report.note(
       `${clusterDescription} has a different id than snapshot ${id} but the same keys, so it has been restored since`,
     );
@@ -60,7 +60,7 @@ export async function requireSameCluster(
     `${clusterDescription} does not appear to be the source of snapshot ${id} of ${cluster}: that cluster's id was ${etcd.clusterId ?? 'unknown'}, and the keys do not match`,
     {
       advice: `Check --endpoints. If this is the right cluster, add --target-cluster NAME with its name in the store (${cluster} if it was rebuilt).`,
-      context: { snapshot: id, clusterId: now.clusterId },
+      context: { snapshot: id, clusterId: liveView.clusterId },
     },
   );
 }
@@ -71,12 +71,14 @@ export async function requireSameCluster(
  */
 async function compareCreateRevisions(
   snapshotView: KeyView,
-  now: KeyView,
+  liveView: KeyView,
 ): Promise<'same' | 'other' | undefined> {
   const createRevisions = new Map(
     (await readFirstEntryBatch(snapshotView)).map((entry) => [entry.latin1, entry.createRevision]),
   );
-  const commonEntries = (await readFirstEntryBatch(now)).filter(({ latin1 }) => createRevisions.has(latin1));
+  const commonEntries = (await readFirstEntryBatch(liveView)).filter(({ latin1 }) =>
+    createRevisions.has(latin1),
+  );
   if (commonEntries.length === 0) return undefined;
   const unchangedEntries = commonEntries.filter(
     ({ latin1, createRevision }) => createRevisions.get(latin1) === createRevision,

@@ -6,7 +6,7 @@ import { toFlagName } from '../options/option.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { buildOwnerKeyArguments, buildStoreArguments } from '../store/open-keys-from-options.ts';
 import { PROGRAM } from '../version.ts';
-import { STOP_FIRST, type WriteBackContext } from './format-result.ts';
+import { STOP_API_SERVER_ADVICE, type WriteBackContext } from './format-result.ts';
 
 /** The most keys that a suggested command lists one by one. */
 const MAX_KEYS_IN_COMMAND = 20;
@@ -14,7 +14,7 @@ const MAX_KEYS_IN_COMMAND = 20;
 type WriteBackInvocation = Invocation<typeof writeBackOptions>;
 type OptionName = keyof typeof writeBackOptions;
 /** Options that the undo command sets itself or must not inherit. */
-const NOT_KEPT: readonly OptionName[] = [
+const OPTIONS_OMITTED_FROM_UNDO: readonly OptionName[] = [
   'cluster',
   'targetCluster',
   'revision',
@@ -30,7 +30,7 @@ const NOT_KEPT: readonly OptionName[] = [
 ];
 
 /** Returns the command that resumes an interrupted write-back. */
-export function resumeCommand(
+export function buildResumeCommand(
   { words, arguments: [, ...keys] }: Pick<WriteBackInvocation, 'words' | 'arguments'>,
   revision: number,
   { id, cluster }: SnapshotSummary,
@@ -39,7 +39,7 @@ export function resumeCommand(
   return shellCommand([
     ...[PROGRAM, 'write-back', id, '--revision', String(revision), '--resume', backup.id],
     ...['--cluster', cluster],
-    ...copyTypedOptions(words, ['cluster', 'revision', 'time', 'resume']),
+    ...copyCommandLineOptionsExcept(words, ['cluster', 'revision', 'time', 'resume']),
     ...buildKeyArguments(keys),
   ]);
 }
@@ -48,7 +48,7 @@ export function resumeCommand(
  * Returns the command that restores the state before these writes. @param writes undefined if an earlier run
  * did some of them
  */
-export function undoCommand(
+export function buildUndoCommand(
   {
     words,
     arguments: [, ...selectionArguments],
@@ -58,21 +58,21 @@ export function undoCommand(
   backup: SnapshotSummary,
 ): string {
   // A key that ends with a slash cannot be listed, because it would select the whole folder.
-  const isFew =
+  const canListKeysIndividually =
     writes !== undefined &&
     writes.length <= MAX_KEYS_IN_COMMAND &&
     !writes.some(({ latin1 }) => latin1.endsWith('/'));
-  const keys = isFew ? writes.map(({ latin1 }) => formatKey(latin1)) : selectionArguments;
+  const keys = canListKeysIndividually ? writes.map(({ latin1 }) => formatKey(latin1)) : selectionArguments;
   return shellCommand([
     PROGRAM,
     'write-back',
     backup.id,
-    ...(!isFew && options.prefix === true ? ['--prefix'] : []),
+    ...(!canListKeysIndividually && options.prefix === true ? ['--prefix'] : []),
     '--overwrite',
     '--delete-extra',
     '--with-leases',
     ...['--cluster', backup.cluster],
-    ...copyTypedOptions(words, NOT_KEPT),
+    ...copyCommandLineOptionsExcept(words, OPTIONS_OMITTED_FROM_UNDO),
     ...buildKeyArguments(keys),
   ]);
 }
@@ -83,7 +83,7 @@ function buildKeyArguments(keys: readonly string[]): readonly string[] {
 }
 
 /** Returns the options from the command line as they were typed, except those in `notKept`. */
-function copyTypedOptions(words: readonly string[], notKept: readonly OptionName[]): string[] {
+function copyCommandLineOptionsExcept(words: readonly string[], notKept: readonly OptionName[]): string[] {
   const keptWords: string[] = [];
   const options = Object.entries(writeBackOptions) as [OptionName, (typeof writeBackOptions)[OptionName]][];
   for (let index = 0; index < words.length && words[index] !== '--'; index++) {
@@ -96,10 +96,10 @@ function copyTypedOptions(words: readonly string[], notKept: readonly OptionName
     );
     if (matchingOption === undefined) continue;
     const [name, { kind }] = matchingOption;
-    const isNextIts = kind !== 'flag' && !word.includes('=');
+    const isValueInNextArgument = kind !== 'flag' && !word.includes('=');
     if (!notKept.includes(name))
-      keptWords.push(word, ...(isNextIts ? words.slice(index + 1, index + 2) : []));
-    if (isNextIts) index++;
+      keptWords.push(word, ...(isValueInNextArgument ? words.slice(index + 1, index + 2) : []));
+    if (isValueInNextArgument) index++;
   }
   return keptWords;
 }
@@ -111,9 +111,9 @@ export function formatApiServerAdvice(
 ): string {
   const backedUpObjects = objects.filter(({ then }) => then !== undefined);
   const newObjectCount = objects.length - backedUpObjects.length;
-  const isFew = backedUpObjects.length <= MAX_KEYS_IN_COMMAND;
+  const canListKeysIndividually = backedUpObjects.length <= MAX_KEYS_IN_COMMAND;
   // Many objects are exported to files, which can be reviewed before they are applied.
-  const commands = isFew
+  const commands = canListKeysIndividually
     ? [['get', id, ...backedUpObjects.map(({ latin1 }) => formatKey(latin1)), '--manifest']]
     : keyArguments.map((word, at) => [
         ...['export', id, word, ...(options.prefix === true ? ['--prefix'] : [])],
@@ -129,13 +129,13 @@ export function formatApiServerAdvice(
   ];
   const commandLines = commands.map(
     (command) =>
-      `  ${shellCommand([PROGRAM, ...command, ...sourceArguments])}${isFew ? ' | kubectl apply -f -' : ''}`,
+      `  ${shellCommand([PROGRAM, ...command, ...sourceArguments])}${canListKeysIndividually ? ' | kubectl apply -f -' : ''}`,
   );
   return [
     ...(backedUpObjects.length === 0
       ? []
       : [['To restore them through the API server:', ...commandLines].join('\n')]),
     ...(newObjectCount === 0 ? [] : ['Use `kubectl delete` for the objects that are not in the snapshot.']),
-    `--bypass-api-server writes the keys directly, without validation or admission, for example to restore a whole tenant. ${STOP_FIRST}.`,
+    `--bypass-api-server writes the keys directly, without validation or admission, for example to restore a whole tenant. ${STOP_API_SERVER_ADVICE}.`,
   ].join('\n');
 }

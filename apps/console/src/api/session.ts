@@ -17,7 +17,7 @@ export const session = queryOptions({
     if (
       previousSession !== undefined &&
       'key' in previousSession &&
-      serializeSessionKey(previousSession) !== serializeSessionKey(sessionState)
+      getSignedInIdentity(previousSession) !== getSignedInIdentity(sessionState)
     ) {
       if (!('key' in sessionState)) sessionStorage.setItem(SESSION_ENDED, 'true');
       await reloadPage();
@@ -39,7 +39,7 @@ export function hasSessionEnded(): boolean {
   return sessionStorage.getItem(SESSION_ENDED) !== null;
 }
 
-function serializeSessionKey(sessionState: Session | SignIn): string | undefined {
+function getSignedInIdentity(sessionState: Session | SignIn): string | undefined {
   return 'key' in sessionState ? JSON.stringify(sessionState.key) : undefined;
 }
 

@@ -17,16 +17,16 @@ export class ErrorBoundary extends Component<ErrorBoundaryProps, { readonly erro
     return { error };
   }
 
-  override componentDidUpdate(before: ErrorBoundaryProps) {
-    if (before.address !== this.props.address && this.state.error !== undefined)
+  override componentDidUpdate(previousProps: ErrorBoundaryProps) {
+    if (previousProps.address !== this.props.address && this.state.error !== undefined)
       this.setState({ error: undefined });
   }
 
   override render() {
     const { error } = this.state;
     if (error === undefined) return this.props.children;
-    const isReplaced = error instanceof TypeError && /import|module/i.test(error.message);
-    const shownError = isReplaced ? new Error('The service was upgraded. Reload the page.') : error;
+    const isScriptLoadError = error instanceof TypeError && /import|module/i.test(error.message);
+    const shownError = isScriptLoadError ? new Error('The service was upgraded. Reload the page.') : error;
     return <ErrorAlert error={shownError} onRetry={() => location.reload()} />;
   }
 }

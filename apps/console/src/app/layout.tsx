@@ -21,7 +21,7 @@ interface LayoutProps {
 }
 
 export function Layout({ user, children }: LayoutProps) {
-  const [address] = useLocation();
+  const [currentRoute] = useLocation();
   const isAdmin = useHasRole('admin');
   const pages =
     !useIsLimitedToClusters() && isAdmin ? [...PAGES, ['/notifications', 'Notifications'] as const] : PAGES;
@@ -36,19 +36,21 @@ export function Layout({ user, children }: LayoutProps) {
         </Link>
         <NavTabs
           label="Main"
-          tabs={pages.map(([href, name]) => [href, name, isCurrentPage(address, href)])}
+          tabs={pages.map(([href, name]) => [href, name, isCurrentPage(currentRoute, href)])}
         />
         <UserMenu user={user} />
       </header>
       <main id="main" tabIndex={-1}>
-        <ErrorBoundary address={address}>{children}</ErrorBoundary>
+        <ErrorBoundary address={currentRoute}>{children}</ErrorBoundary>
       </main>
     </>
   );
 }
 
-function isCurrentPage(address: string, href: string): boolean {
-  return href === '/' ? /^\/($|clusters\/|add-cluster|jobs\/)/.test(address) : address.startsWith(href);
+function isCurrentPage(currentRoute: string, href: string): boolean {
+  return href === '/'
+    ? /^\/($|clusters\/|add-cluster|jobs\/)/.test(currentRoute)
+    : currentRoute.startsWith(href);
 }
 
 /** The URL fragment holds the route, so an ordinary `#main` link would leave the page. */

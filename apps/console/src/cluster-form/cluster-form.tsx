@@ -19,7 +19,7 @@ import { flushSync } from 'react-dom';
 import { api, queries } from '../api/client.ts';
 import { type Cluster } from '../api/clusters.ts';
 import { type Store } from '../api/stores.ts';
-import { MembersTable } from '../cluster/members-table.tsx';
+import { ConnectionTestResult } from '../cluster/members-table.tsx';
 import { formatRetentionRules } from '../snapshot/retention-text.ts';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { findFieldErrors, toFormErrors } from './form-errors.ts';
@@ -35,7 +35,7 @@ import {
   findRetentionPolicyIndex,
   replaceRetentionPolicyLabels,
 } from './form-values.ts';
-import { useNextRuns } from './next-runs.ts';
+import { useSchedulePreview } from './next-runs.ts';
 import { PemField } from './pem-field.tsx';
 
 interface ClusterFormProps {
@@ -62,14 +62,14 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   );
   const form = useRef<HTMLFormElement>(null);
   const [errors, setErrors] = useState<FormErrors>({});
-  const nextRuns = useNextRuns(values);
+  const nextRuns = useSchedulePreview(values);
   /** The form is longer than a screen, so the first error must come into view. */
   const showErrors = (newErrors: FormErrors = {}): void => {
     flushSync(() => setErrors(newErrors));
     form.current?.querySelector<HTMLElement>('[aria-invalid="true"]')?.focus();
   };
   const showApiErrors = (error: unknown): void => showErrors(findFieldErrors(error));
-  const test = useMutation({
+  const connectionTestMutation = useMutation({
     mutationFn: () => {
       const { endpoints, onlyEndpoints, allowedEndpoints, tls, auth, credentials } = toDefinition(
         values,
@@ -110,7 +110,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   });
   const applyChanges = (changes: Partial<FormValues>): void => {
     setValues((before) => ({ ...before, ...changes }));
-    if (CONNECTION_FIELDS.some((field) => field in changes)) test.reset();
+    if (CONNECTION_FIELDS.some((field) => field in changes)) connectionTestMutation.reset();
     setErrors((before) =>
       Object.fromEntries(Object.entries(before).filter(([field]) => !(field in changes))),
     );
@@ -121,7 +121,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
     onChange: (event: { readonly currentTarget: { readonly value: string } }) =>
       applyChanges({ [field]: event.currentTarget.value }),
   });
-  const isStored = (field: Credential): boolean =>
+  const hasStoredCredential = (field: Credential): boolean =>
     cluster?.storedCredentials?.fields.includes(field) === true && !values.removed.includes(field);
   const store = stores.find(({ name }) => name === values.store);
   const policies = store?.retentionFor ?? [];
@@ -133,7 +133,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   };
   const testConnection = (): void => {
     const { endpoints } = validateForm(values);
-    if (endpoints === undefined) test.mutate();
+    if (endpoints === undefined) connectionTestMutation.mutate();
     else showErrors({ endpoints });
   };
   return (
@@ -165,7 +165,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
               example={example}
               value={values[field]}
               error={errors[field]}
-              isStored={isStored(field)}
+              isStored={hasStoredCredential(field)}
               onChange={(pem) => applyChanges({ [field]: pem })}
               onRemove={() => applyChanges({ removed: [...values.removed, field] })}
             />
@@ -175,7 +175,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           <TextInput
             label="etcd password"
             type="password"
-            placeholder={isStored('password') ? 'Stored. Leave empty to keep it.' : 'Optional'}
+            placeholder={hasStoredCredential('password') ? 'Stored. Leave empty to keep it.' : 'Optional'}
             autoComplete="new-password"
             {...bindField('password')}
           />
@@ -185,12 +185,14 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           key and the password again.
         </Text>
         <Group>
-          <Button variant="default" loading={test.isPending} onClick={testConnection}>
+          <Button variant="default" loading={connectionTestMutation.isPending} onClick={testConnection}>
             Test connection
           </Button>
         </Group>
-        <RequestError error={test.error} />
-        {test.data !== undefined && <MembersTable probe={test.data} />}
+        <RequestError error={connectionTestMutation.error} />
+        {connectionTestMutation.data !== undefined && (
+          <ConnectionTestResult probe={connectionTestMutation.data} />
+        )}
       </FormSection>
       <FormSection title="Backups">
         <SimpleGrid cols={{ base: 1, sm: 3 }}>

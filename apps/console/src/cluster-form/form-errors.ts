@@ -46,7 +46,7 @@ const REWORDINGS: readonly (readonly [RegExp, string])[] = [
 
 /** Assigns the API's validation errors to form fields. A field shows its first error. */
 export function toFormErrors(issues: readonly ValidationIssue[]): FormErrors {
-  return Object.fromEntries(issues.flatMap(describeIssue).reverse());
+  return Object.fromEntries(issues.flatMap(toFieldErrorEntries).reverse());
 }
 
 /**
@@ -57,12 +57,12 @@ export function findFieldErrors(error: unknown): FormErrors | undefined {
   if (!(error instanceof ApiProblem)) return undefined;
   if (error.problem?.code === 'cluster.exists') return { name: 'Another cluster has this name.' };
   const issues = error.problem?.errors ?? [];
-  return issues.length > 0 && issues.every((issue) => describeIssue(issue).length > 0)
+  return issues.length > 0 && issues.every((issue) => toFieldErrorEntries(issue).length > 0)
     ? toFormErrors(issues)
     : undefined;
 }
 
-function describeIssue({ at, message }: ValidationIssue): [keyof FormValues, string][] {
+function toFieldErrorEntries({ at, message }: ValidationIssue): [keyof FormValues, string][] {
   const path = at.replace(/^(body|query)\./, '');
   const [, field, name] = FIELDS.find(([pattern]) => pattern.test(path)) ?? [];
   if (field === undefined) return [];

@@ -81,7 +81,8 @@ const RPO_SECONDS = { min: 60, max: 366 * 86_400 };
  * API validates the rest.
  */
 export function validateForm({ name, endpoints, rpo, interval, labels }: FormValues): FormErrors {
-  const isInvalid = (text: string): boolean => text.trim() !== '' && parseDuration(text) === undefined;
+  const isInvalidDuration = (text: string): boolean =>
+    text.trim() !== '' && parseDuration(text) === undefined;
   const rpoSeconds = parseDuration(rpo) ?? RPO_SECONDS.min;
   return {
     ...(name.trim() === '' && { name: 'Enter a name.' }),
@@ -89,8 +90,8 @@ export function validateForm({ name, endpoints, rpo, interval, labels }: FormVal
     ...((rpoSeconds < RPO_SECONDS.min || rpoSeconds > RPO_SECONDS.max) && {
       rpo: 'Enter a duration from 1m to 366d.',
     }),
-    ...(isInvalid(rpo) && { rpo: 'Enter a duration such as 90m, 4h or 1d.' }),
-    ...(isInvalid(interval) && { interval: 'Enter a duration such as 10s or 1m.' }),
+    ...(isInvalidDuration(rpo) && { rpo: 'Enter a duration such as 90m, 4h or 1d.' }),
+    ...(isInvalidDuration(interval) && { interval: 'Enter a duration such as 10s or 1m.' }),
     ...(labels.split('\n').some((line) => line.trim() !== '' && !/^\s*[^=\s].*=/.test(line)) && {
       labels: 'Enter one name=value pair per line.',
     }),

@@ -11,7 +11,10 @@ import { type FormErrors, type FormValues } from './form-values.ts';
  * Previews the schedule while the user types. An invalid cron expression or time zone is returned as an error for that
  * form field.
  */
-export function useNextRuns(values: FormValues): { readonly text?: string; readonly errors?: FormErrors } {
+export function useSchedulePreview(values: FormValues): {
+  readonly text?: string;
+  readonly errors?: FormErrors;
+} {
   const [cron] = useDebouncedValue(values.cron.trim(), 400);
   const [timeZone] = useDebouncedValue(values.timeZone.trim(), 400);
   const { data, error } = useQuery({

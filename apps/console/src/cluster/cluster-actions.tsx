@@ -5,7 +5,7 @@ import { useBackUp, useSetSchedulePaused } from '../ui/actions.ts';
 import { api } from '../api/client.ts';
 import { type Cluster, getDefinitionSource } from '../api/clusters.ts';
 import { useHasRole } from '../api/session.ts';
-import { restorePath } from '../snapshot/restore-point.ts';
+import { buildRestorePagePath } from '../snapshot/restore-point.ts';
 import { useAction } from '../ui/use-action.ts';
 import { type Probe } from './members-table.tsx';
 
@@ -44,7 +44,11 @@ export function ClusterActions({ cluster, onProbe }: ClusterActionsProps) {
       )}
       {/* The count is unknown while the store is unavailable, and another store may then have a copy. */}
       {status.snapshots !== 0 && (
-        <Button component={Link} href={restorePath({ id: 'latest', cluster: name }, 'now')} variant="default">
+        <Button
+          component={Link}
+          href={buildRestorePagePath({ id: 'latest', cluster: name }, 'now')}
+          variant="default"
+        >
           Restore cluster…
         </Button>
       )}

@@ -22,13 +22,13 @@ export const snapshotsQuery = (cluster: string) => {
   return queryOptions({
     queryKey,
     queryFn: async () => {
-      const isFirst = queries.getQueryData(queryKey) === undefined;
+      const isFirstLoad = queries.getQueryData(queryKey) === undefined;
       const snapshots: Snapshot[] = [];
       const fetchPage = (cursor: string | undefined) =>
-        api.GET('/v1/snapshots', { params: { query: { cluster, limit: PAGE, cursor } } });
+        api.GET('/v1/snapshots', { params: { query: { cluster, limit: PAGE_SIZE, cursor } } });
       for await (const snapshot of itemsOf(fetchPage)) {
         // Show the newest snapshots while the older pages are still loading.
-        if (isFirst && snapshots.length === PAGE) queries.setQueryData(queryKey, [...snapshots]);
+        if (isFirstLoad && snapshots.length === PAGE_SIZE) queries.setQueryData(queryKey, [...snapshots]);
         snapshots.push(snapshot);
       }
       return snapshots;
@@ -37,7 +37,7 @@ export const snapshotsQuery = (cluster: string) => {
   });
 };
 
-const PAGE = 200;
+const PAGE_SIZE = 200;
 
 /** The retention rules of a cluster, and what they decide for each snapshot. */
 export const retentionQuery = (cluster: string) =>
@@ -117,12 +117,17 @@ const HISTORY_EVENTS = [
   'store.damaged',
 ] as const satisfies CloudEvent['type'][];
 
-const DAYS = 14;
+const EVENT_HISTORY_DAYS = 14;
 
 /** The cluster's events of the last two weeks, followed by live ones. Each live event refreshes the page. */
 export function useClusterEvents(cluster: string): readonly CloudEvent[] {
   const onNew = (): void => void refreshClusterQueries(cluster);
   // A stream error is ignored, because the page also polls its queries.
-  return useEvents({ types: [...HISTORY_EVENTS], cluster, lookBackMs: DAYS * 86_400_000, limit: 5000, onNew })
-    .seen;
+  return useEvents({
+    types: [...HISTORY_EVENTS],
+    cluster,
+    lookBackMs: EVENT_HISTORY_DAYS * 86_400_000,
+    limit: 5000,
+    onNew,
+  }).seen;
 }

@@ -12,7 +12,7 @@ import { QueryResult, Loading, NotFound } from '../ui/query-result.tsx';
 import { ClusterActions } from './cluster-actions.tsx';
 import { ClusterOverview } from './cluster-overview.tsx';
 import { clusterQuery } from './cluster-queries.ts';
-import { type Probe, MembersTable } from './members-table.tsx';
+import { type Probe, ConnectionTestResult } from './members-table.tsx';
 
 const RestoreView = lazy(() => import('./restore-view.tsx'));
 const DeletedView = lazy(() => import('../deleted/deleted-view.tsx'));
@@ -61,7 +61,7 @@ function ClusterPage({ name, tab }: Required<ClusterViewProps>) {
             label="Cluster"
             tabs={TABS.map(([each, label]) => [buildClusterPath(name, each), label, each === tab])}
           />
-          {probe !== undefined && <MembersTable probe={probe} />}
+          {probe !== undefined && <ConnectionTestResult probe={probe} />}
           <Suspense fallback={<Loading />}>
             {tab === '' ? (
               <ClusterOverview cluster={cluster} />

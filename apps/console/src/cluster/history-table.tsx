@@ -3,7 +3,7 @@ import { useState, useMemo, useCallback, memo } from 'react';
 import { Link } from 'wouter';
 import { usePin, useRetryJob } from '../ui/actions.ts';
 import { useHasRole } from '../api/session.ts';
-import { toPointChoice, comparePath, restorePath } from '../snapshot/restore-point.ts';
+import { toPointChoice, buildComparePagePath, buildRestorePagePath } from '../snapshot/restore-point.ts';
 import { formatBytes, formatCount } from '../ui/format.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { Empty } from '../ui/query-result.tsx';
@@ -15,7 +15,7 @@ import {
   HISTORY_FILTERS,
   type HistoryFilter,
   matchesFilter,
-  describeRetention,
+  describeRetentionDecision,
 } from './history.ts';
 
 const PAGE_SIZE = 50;
@@ -100,7 +100,11 @@ function CompareSelection({ selected }: { readonly selected: readonly Snapshot[]
         <Button
           component={Link}
           size="compact-sm"
-          href={comparePath(newerSnapshot, toPointChoice(olderSnapshot), toPointChoice(newerSnapshot))}
+          href={buildComparePagePath(
+            newerSnapshot,
+            toPointChoice(olderSnapshot),
+            toPointChoice(newerSnapshot),
+          )}
         >
           Compare selected
         </Button>
@@ -161,7 +165,7 @@ const HistoryRow = memo(function HistoryRow({
       </td>
       <td className="mantine-visible-from-sm number">{snapshot && formatBytes(snapshot.bytes.stream)}</td>
       <td className="mantine-visible-from-sm number">{snapshot && formatBytes(snapshot.bytes.added)}</td>
-      <td className="mantine-visible-from-md dim">{describeRetention(decision)}</td>
+      <td className="mantine-visible-from-md dim">{describeRetentionDecision(decision)}</td>
       <td className="number row-actions">
         {snapshot !== undefined && onPin !== undefined && decision?.reasons.includes('pinned') !== true && (
           <button type="button" className="link" onClick={() => onPin(snapshot)}>
@@ -169,7 +173,7 @@ const HistoryRow = memo(function HistoryRow({
           </button>
         )}
         {snapshot !== undefined && (
-          <Link href={restorePath(snapshot)} className="link">
+          <Link href={buildRestorePagePath(snapshot)} className="link">
             Restore…
           </Link>
         )}

@@ -1,6 +1,6 @@
 import { type CloudEvent } from '@etcd-kloset/client';
 import { type Decision, type Job, type Snapshot } from './cluster-queries.ts';
-import { describeRetention, matchesFilter, buildHistory } from './history.ts';
+import { describeRetentionDecision, matchesFilter, buildHistory } from './history.ts';
 
 const at = (minute: number): string => `2026-12-21T06:${String(minute).padStart(2, '0')}:00.000Z`;
 
@@ -71,8 +71,8 @@ describe('the history of a cluster', () => {
       keep: true,
       reasons: ['daily', 'newest-proven', 'future-reason'],
     } as unknown as Decision;
-    expect(describeRetention(decision)).toBe('daily, newest verified, future-reason');
-    expect(describeRetention({ ...decision, keep: false })).toBe('expired');
-    expect(describeRetention(undefined)).toBe('');
+    expect(describeRetentionDecision(decision)).toBe('daily, newest verified, future-reason');
+    expect(describeRetentionDecision({ ...decision, keep: false })).toBe('expired');
+    expect(describeRetentionDecision(undefined)).toBe('');
   });
 });

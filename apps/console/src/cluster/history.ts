@@ -1,6 +1,6 @@
 import { type CloudEvent } from '@etcd-kloset/client';
 import { type Cluster } from '../api/clusters.ts';
-import { describeEvent, findEventLink, isProblem } from '../events/describe-event.ts';
+import { describeEvent, findEventLink, isErrorOrWarningTone } from '../events/describe-event.ts';
 import { buildSnapshotPath } from '../snapshot/restore-point.ts';
 import { formatKeepReasons } from '../snapshot/retention-text.ts';
 import { formatDuration } from '../ui/format.ts';
@@ -60,7 +60,7 @@ export function buildHistory({
     ...[...snapshotsById.values()].map((snapshot) =>
       toSnapshotEntry(snapshot, decisionById.get(snapshot.id)),
     ),
-    ...failed.map(toJobEntry),
+    ...failed.map(toFailedJobEntry),
     ...events.flatMap((event) => toEventEntry(event) ?? []),
   ];
   return collapseRepeats(entries.sort((a, b) => Date.parse(b.time) - Date.parse(a.time)));
@@ -68,7 +68,7 @@ export function buildHistory({
 
 export function matchesFilter({ snapshot, tone }: HistoryEntry, filter: HistoryFilter): boolean {
   if (filter === 'snapshots') return snapshot !== undefined;
-  return filter === 'all' || isProblem(tone);
+  return filter === 'all' || isErrorOrWarningTone(tone);
 }
 
 function toSnapshotEntry(snapshot: Snapshot, decision: Decision | undefined): HistoryEntry {
@@ -86,7 +86,7 @@ function toSnapshotEntry(snapshot: Snapshot, decision: Decision | undefined): Hi
   };
 }
 
-function toJobEntry(job: Job): HistoryEntry {
+function toFailedJobEntry(job: Job): HistoryEntry {
   const { id, state, error, finishedAt, requestedAt } = job;
   const entry = { id, job, time: finishedAt ?? requestedAt, link: `/jobs/${id}` };
   if (state === 'cancelled') return { ...entry, tone: 'none', title: 'Backup cancelled' };
@@ -134,7 +134,7 @@ function collapseRepeats(entries: readonly HistoryEntry[]): HistoryEntry[] {
 }
 
 /** Returns the rules that keep a snapshot, `expired`, or an empty text if there is no decision. */
-export function describeRetention(decision: Decision | undefined): string {
+export function describeRetentionDecision(decision: Decision | undefined): string {
   if (decision === undefined) return '';
   return decision.keep ? formatKeepReasons(decision.reasons) : 'expired';
 }

@@ -7,7 +7,7 @@ import { Status } from '../ui/status.tsx';
 export type Probe = components['schemas']['ClusterProbe'];
 
 /** The result of a connection test: the diagnosis, and the status of each etcd member. */
-export function MembersTable({ probe }: { readonly probe: Probe }) {
+export function ConnectionTestResult({ probe }: { readonly probe: Probe }) {
   const { diagnosis, members, errors, quorum } = probe;
   const answeringCount = members.filter(({ status }) => status !== undefined).length;
   return (

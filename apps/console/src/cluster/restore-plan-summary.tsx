@@ -1,7 +1,7 @@
 import { type components } from '@etcd-kloset/client';
 import { Text } from '@mantine/core';
 import { type UseQueryResult } from '@tanstack/react-query';
-import { PointSummary } from '../snapshot/point-picker.tsx';
+import { RestorePointSummary } from '../snapshot/point-picker.tsx';
 import { type ResolvedPoint } from '../snapshot/restore-point.ts';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { Finding } from '../ui/finding.tsx';
@@ -37,7 +37,7 @@ export function RestorePlanSummary({ point, recovery, plan, ignoredBecause }: Re
           `${ignoredBecause}.`
         ) : (
           <>
-            Restores the state of <PointSummary point={{ ...point, verified: isVerified }} />
+            Restores the state of <RestorePointSummary point={{ ...point, verified: isVerified }} />
             {data !== undefined && data.bumpRevision > 0 && (
               <div>The revision is bumped by {formatCount(data.bumpRevision)}.</div>
             )}

@@ -26,7 +26,7 @@ import {
 } from '../snapshot/restore-point.ts';
 import { buildClusterPath, ClusterLink } from '../ui/cluster-link.tsx';
 import { Command, CopyToClipboardButton } from '../ui/command.tsx';
-import { useFilters } from '../ui/filters.tsx';
+import { useUrlFilters } from '../ui/filters.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { InlineCode } from '../ui/inline-code.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
@@ -49,7 +49,7 @@ const DISTRIBUTIONS = {
 /** The commands that restore a whole cluster. All choices are in the URL, so the page can be reloaded and shared. */
 export default function RestoreView({ cluster }: { readonly cluster: string }) {
   usePageTitle(`Restore ${cluster}`);
-  const { get, set } = useFilters();
+  const { get, set } = useUrlFilters();
   const choice = parsePointChoice(get('recovery') || 'latest', get('time'), get('revision'));
   const store = get('store') || undefined;
   const distribution =
@@ -58,9 +58,9 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
   const { data: stores = [] } = useQuery(storesQuery);
   const pointQuery = useQuery(restorePointQuery(cluster, store, choice));
   const { data: point } = pointQuery;
-  const { snapshot, ...position } = choice;
+  const { snapshot, ...timeOrRevision } = choice;
   // The commands name the resolved revision, so that they restore exactly the state that the page shows.
-  const target = point === undefined ? position : { revision: point.atRevision };
+  const target = point === undefined ? timeOrRevision : { revision: point.atRevision };
   const query = { cluster, store: point?.store ?? store, distribution, host: host || undefined, ...target };
   const path = { snapshot: point?.id ?? snapshot };
   const recovery = useQuery({
@@ -91,8 +91,9 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
     gcTime: 0,
   });
   // Remember the last response, so that the drop-downs stay visible while the commands for a new selection load.
-  const [knownRecovery, setKnown] = useState<Recovery>();
-  if (recovery.data !== undefined && recovery.data !== knownRecovery) setKnown(recovery.data);
+  const [lastLoadedRecovery, setLastLoadedRecovery] = useState<Recovery>();
+  if (recovery.data !== undefined && recovery.data !== lastLoadedRecovery)
+    setLastLoadedRecovery(recovery.data);
   const isFromMember = procedure?.name === 'member';
   const selectRestorePoint = (next: PointChoice): void =>
     set({ recovery: next.snapshot, time: next.time ?? null, revision: next.revision?.toString() ?? null });
@@ -128,19 +129,19 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
             w={170}
           />
         )}
-        {knownRecovery !== undefined && (
+        {lastLoadedRecovery !== undefined && (
           <>
             <NativeSelect
               label="Distribution"
               data={Object.entries(DISTRIBUTIONS).map(([value, label]) => ({ value, label }))}
-              value={distribution ?? knownRecovery.distribution}
+              value={distribution ?? lastLoadedRecovery.distribution}
               onChange={(event) => set({ distribution: event.currentTarget.value })}
               w={170}
             />
             <Autocomplete
               label="First host to restore"
-              placeholder={knownRecovery.hosts[0]?.name ?? 'Name or address'}
-              data={knownRecovery.hosts.map(({ name }) => name)}
+              placeholder={lastLoadedRecovery.hosts[0]?.name ?? 'Name or address'}
+              data={lastLoadedRecovery.hosts.map(({ name }) => name)}
               value={get('host')}
               onChange={(value) => set({ host: value })}
               w={220}
@@ -178,14 +179,14 @@ function RecoveryProcedures({
   readonly procedure: Recovery['ways'][number];
   readonly point: ResolvedPoint;
 }) {
-  const { ways, remarks, certain, store } = recovery;
+  const { ways, remarks, certain: isDistributionCertain, store } = recovery;
   const isNarrow = useMediaQuery('(max-width: 48em)');
-  const { set } = useFilters();
+  const { set } = useUrlFilters();
   // A RestoreRun does not depend on the distribution, and its user needs neither the store's URL nor its key.
   const usesCli = procedure.name !== 'restore-run';
   return (
     <>
-      {usesCli && !certain && (
+      {usesCli && !isDistributionCertain && (
         <Finding
           tone="warning"
           title="Check the distribution"
@@ -220,7 +221,7 @@ function RecoveryProcedures({
             store.keys.length > 0 &&
             `You need ${formatOwnerKeys(store.keys)}.`}
         </Text>
-        <CopyToClipboardButton text={toScript(point, procedure)} label="Copy all" />
+        <CopyToClipboardButton text={formatProcedureAsScript(point, procedure)} label="Copy all" />
       </Group>
       <ol className="steps">
         {procedure.steps.map(({ title, on, hosts, command, next }) => (
@@ -228,7 +229,7 @@ function RecoveryProcedures({
             <Stack gap={6}>
               <Title order={2}>{title}</Title>
               <Text size="sm" className="long">
-                {formatLocation(on, hosts)}
+                {formatWhereToRunStep(on, hosts)}
               </Text>
               <Command text={command} label={title} />
               <Text size="sm" c="dimmed" className="long">
@@ -261,7 +262,7 @@ const LOCATIONS = {
   elsewhere: 'On your workstation',
 } as const;
 
-function formatLocation(on: Step['on'], hosts: Step['hosts']): string {
+function formatWhereToRunStep(on: Step['on'], hosts: Step['hosts']): string {
   const names = hosts.map(({ name, address }) =>
     address === undefined || address === name ? name : `${name} (${address})`,
   );
@@ -269,7 +270,7 @@ function formatLocation(on: Step['on'], hosts: Step['hosts']): string {
 }
 
 /** Joins the steps into one script, with the explanations as comments. */
-function toScript(
+function formatProcedureAsScript(
   { cluster, revision, time }: ResolvedPoint,
   { name, when, steps }: Recovery['ways'][number],
 ): string {
@@ -278,7 +279,7 @@ function toScript(
       ? `Recover ${JSON.stringify(cluster)}. ${FROM_MEMBER}.\n# ${when}`
       : `Restore ${JSON.stringify(cluster)} to revision ${revision} (${time})`;
   const parts = steps.map(({ title, on, hosts, command, next }, at) =>
-    [`# ${at + 1}. ${title}. ${formatLocation(on, hosts)}`, command, `# ${next}`].join('\n'),
+    [`# ${at + 1}. ${title}. ${formatWhereToRunStep(on, hosts)}`, command, `# ${next}`].join('\n'),
   );
   return [`# ${heading}`, ...parts].join('\n\n') + '\n';
 }

@@ -9,8 +9,8 @@ import { type Cluster } from '../api/clusters.ts';
 import { CliCommands } from '../snapshot/cli-commands.tsx';
 import { ObjectView } from '../snapshot/keys/object-view.tsx';
 import { type RestoreSource, RestoreDialog, SelectionBar } from '../snapshot/restore-dialog.tsx';
-import { NEWEST_WRITE, comparePath, useStorePermissions } from '../snapshot/restore-point.ts';
-import { useFilters } from '../ui/filters.tsx';
+import { NEWEST_WRITE, buildComparePagePath, useStorePermissions } from '../snapshot/restore-point.ts';
+import { useUrlFilters } from '../ui/filters.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatCount, pluralize } from '../ui/format.ts';
 import {
@@ -33,7 +33,7 @@ const PAGE_SIZE = 200;
 export default function DeletedView({ cluster }: { readonly cluster: Cluster }) {
   const { name, store } = cluster;
   const { canBrowse } = useStorePermissions(cluster);
-  const { get, set } = useFilters();
+  const { get, set } = useUrlFilters();
   const [search] = useDebouncedValue(get('search').trim(), 300);
   const [startTime, endTime] = [get('since') || '24h ago', get('until') || undefined];
   const query = {
@@ -108,7 +108,7 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
           message="This list has only the deletions that etcd had not yet compacted when a snapshot was taken."
           advice="A comparison of two snapshots finds the others."
         >
-          <Link href={comparePath({ cluster: name }, undefined, NEWEST_WRITE)} className="link">
+          <Link href={buildComparePagePath({ cluster: name }, undefined, NEWEST_WRITE)} className="link">
             Compare snapshots
           </Link>
         </Finding>
@@ -128,7 +128,7 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
   const [shownCount, setShown] = useState(PAGE_SIZE);
   const restorableObjects = items.filter(({ key, keyBase64 }) => canBeInManifest(toKey(key, keyBase64)));
   const unrestorableCount = items.length - restorableObjects.length;
-  const toSources = (objects: Iterable<DeletedObject>): RestoreSource[] =>
+  const groupIntoRestoreSources = (objects: Iterable<DeletedObject>): RestoreSource[] =>
     Array.from(
       Map.groupBy(objects, ({ snapshot }) => snapshot),
       ([id, group]) => ({
@@ -150,22 +150,22 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
           : [...selectedObjects, object],
       ),
     );
-  const omissionNote =
+  const recreatedObjectsNote =
     recreatedCount === 0 || items.some(({ recreated }) => recreated)
       ? ''
       : `The list omits ${pluralize(recreatedCount, 'object')} that ${recreatedCount === 1 ? 'was' : 'were'} deleted and recreated, possibly with other content.`;
-  const coverage = `${newestWriteAt === undefined ? '' : `The newest stored write is from ${formatTime(newestWriteAt)}. `}${omissionNote}`;
-  const omission = [
+  const listCoverageText = `${newestWriteAt === undefined ? '' : `The newest stored write is from ${formatTime(newestWriteAt)}. `}${recreatedObjectsNote}`;
+  const restoreAllOmissionsText = [
     !withRoutine &&
       'Routine deletions are not listed. Outside deleted namespaces, they include Pods and Jobs that nothing recreates.',
-    omissionNote,
+    recreatedObjectsNote,
     unrestorableCount > 0 &&
       `Only the command line can restore ${pluralize(unrestorableCount, 'binary or very long key')}.`,
     truncated && 'Older deletions did not fit in the list.',
   ]
     .filter(Boolean)
     .join(' ');
-  if (items.length === 0) return <Empty title="No deleted objects found">{coverage}</Empty>;
+  if (items.length === 0) return <Empty title="No deleted objects found">{listCoverageText}</Empty>;
   return (
     <div className={openedObject === undefined ? 'selectable-list' : 'keys'}>
       <Stack gap="xs" className={openedObject === undefined ? undefined : 'mantine-visible-from-md'}>
@@ -182,7 +182,7 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
               `Only the newest ${formatCount(items.length)} deletions are listed. Narrow the search to see others. `}
             {unrestorableCount > 0 &&
               `This leaves out ${pluralize(unrestorableCount, 'binary or very long key')}, which only the command line can restore. `}
-            {coverage}
+            {listCoverageText}
           </Text>
         </Group>
         <table className="rows deleted">
@@ -253,11 +253,14 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
           onClose={() => setOpened(undefined)}
         />
       )}
-      <SelectionBar sources={toSources(selectedObjects)} onClear={() => setSelected(new Set())} />
+      <SelectionBar
+        sources={groupIntoRestoreSources(selectedObjects)}
+        onClear={() => setSelected(new Set())}
+      />
       {isRestoringAll && (
         <RestoreDialog
-          sources={toSources(restorableObjects)}
-          omission={omission || undefined}
+          sources={groupIntoRestoreSources(restorableObjects)}
+          omission={restoreAllOmissionsText || undefined}
           onClose={() => setRestoringAll(false)}
         />
       )}

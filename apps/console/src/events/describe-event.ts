@@ -4,7 +4,7 @@ import { buildClusterPath } from '../ui/cluster-link.tsx';
 import {
   formatBytes,
   formatCount,
-  formatNames,
+  formatTruncatedNameList,
   pluralize,
   formatDuration,
   asSentence,
@@ -82,7 +82,7 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     ({ deleted, kinds, deletedNamespaces }) =>
       deletedNamespaces === undefined
         ? `${pluralize(deleted, 'key')} (${formatDeletedKinds(kinds)})`
-        : `${pluralize(deletedNamespaces.length, 'namespace')}: ${formatNames(deletedNamespaces)}`,
+        : `${pluralize(deletedNamespaces.length, 'namespace')}: ${formatTruncatedNameList(deletedNamespaces)}`,
   ],
   'schedule.missed': ['backups', 'warning', 'Scheduled backup missed', ({ reason }) => reason],
   'snapshot.found': [
@@ -206,21 +206,21 @@ export function findEventLink({ type, data }: CloudEvent): string | undefined {
   return 'backup' in data ? `/jobs/${data.backup}` : undefined;
 }
 
-export function isProblem(tone: Tone): boolean {
+export function isErrorOrWarningTone(tone: Tone): boolean {
   return tone === 'error' || tone === 'warning';
 }
 
 /** Lists the event types to request for a filter. No filter includes the progress events of backups. */
 export function listEventTypes(kind: Kind | undefined): CloudEvent['type'][] {
   return (Object.keys(DISPLAYS) as CloudEvent['type'][]).filter((type) => {
-    const [display, tone] = DISPLAYS[type];
+    const [eventKind, tone] = DISPLAYS[type];
     // Committed backups are frequent, and an unverified one also emits its own event.
-    const canBeProblem = typeof tone === 'string' ? isProblem(tone) : type !== 'backup.committed';
+    const canBeProblem = typeof tone === 'string' ? isErrorOrWarningTone(tone) : type !== 'backup.committed';
     return kind === 'wrong'
       ? canBeProblem
       : kind === undefined
-        ? canBeProblem || display !== undefined
-        : display === kind;
+        ? canBeProblem || eventKind !== undefined
+        : eventKind === kind;
   });
 }
 

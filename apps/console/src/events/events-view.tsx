@@ -4,14 +4,14 @@ import { Link } from 'wouter';
 import { ClusterLink } from '../ui/cluster-link.tsx';
 import { ClusterSelect } from '../ui/cluster-select.tsx';
 import { ErrorAlert } from '../ui/error-alert.tsx';
-import { FilterSelect, useFilters } from '../ui/filters.tsx';
+import { FilterSelect, useUrlFilters } from '../ui/filters.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
 import { Empty } from '../ui/query-result.tsx';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { Status } from '../ui/status.tsx';
 import {
   describeEvent,
-  isProblem,
+  isErrorOrWarningTone,
   type Kind,
   KINDS,
   listEventTypes,
@@ -21,7 +21,7 @@ import { useEvents } from './use-events.ts';
 
 export default function EventsView() {
   usePageTitle('Events');
-  const filters = useFilters();
+  const filters = useUrlFilters();
   const [kind, cluster] = [filters.get('kind'), filters.get('cluster')];
   return (
     <Stack gap="md">
@@ -57,7 +57,7 @@ function EventList({ kind, cluster }: EventListProps) {
     // A filtered list is short, so it can cover a week.
     lookBackMs: kind === undefined && cluster === undefined ? HOUR_MS : 7 * 24 * HOUR_MS,
     limit: 500,
-    filter: (event) => kind !== 'wrong' || isProblem(describeEvent(event).tone),
+    filter: (event) => kind !== 'wrong' || isErrorOrWarningTone(describeEvent(event).tone),
   });
   if (error !== undefined) return <ErrorAlert error={error} />;
   return (

@@ -37,7 +37,7 @@ export function useEvents(eventOptions: EventOptions) {
   useEffect(() => {
     if (!isVisible) return undefined;
     const { types, cluster, limit, since, filter, onNew } = settings;
-    const end = new AbortController();
+    const abortController = new AbortController();
     let hasNew = false;
     const renderTimer = setInterval(() => {
       setSeen(receivedEvents.current.seen);
@@ -51,7 +51,7 @@ export function useEvents(eventOptions: EventOptions) {
     };
     const followEvents = async (): Promise<void> => {
       const { after } = receivedEvents.current;
-      const options = { types, cluster, after, signal: end.signal, onLost: () => setLost(true) };
+      const options = { types, cluster, after, signal: abortController.signal, onLost: () => setLost(true) };
       for await (const { id, event } of events({ url: API_URL, fetch: fetchEventStream }, options)) {
         receivedEvents.current.after = id;
         if (filter?.(event) === false) continue;
@@ -64,7 +64,7 @@ export function useEvents(eventOptions: EventOptions) {
     followEvents().catch(setError);
     return () => {
       clearInterval(renderTimer);
-      end.abort();
+      abortController.abort();
     };
   }, [settings, isVisible]);
   return { seen: seenEvents, isLost, error };

@@ -9,7 +9,7 @@ import { useHasRole } from '../api/session.ts';
 import { buildSnapshotPath } from '../snapshot/restore-point.ts';
 import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { Fact } from '../ui/fact.tsx';
-import { useFilters } from '../ui/filters.tsx';
+import { useUrlFilters } from '../ui/filters.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatCount, formatDuration } from '../ui/format.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
@@ -29,7 +29,7 @@ const STAGES: Readonly<Record<string, string>> = {
 
 /** The drills (test restores) of a cluster. `?drill=` selects the report that is shown in full; the default is the newest. */
 export default function DrillsTab({ cluster: { name, store, status } }: { readonly cluster: Cluster }) {
-  const { get } = useFilters();
+  const { get } = useUrlFilters();
   const canOperate = useHasRole('operator');
   const run = useDrill(name);
   const drills = useQuery({

@@ -114,13 +114,13 @@ function JobDetails({ job }: { readonly job: Job }) {
       </dl>
       <section>
         <Title order={2}>Stages</Title>
-        <Stages job={job} />
+        <BackupStageList job={job} />
       </section>
     </Stack>
   );
 }
 
-function Stages({ job: { state, progress, startedAt } }: { readonly job: Job }) {
+function BackupStageList({ job: { state, progress, startedAt } }: { readonly job: Job }) {
   const stages = Object.entries(BACKUP_STAGES);
   const currentStageIndex = stages.findIndex(([stage]) => stage === (progress?.stage ?? 'connect'));
   const activeStageIndex =

@@ -41,7 +41,7 @@ export default function NotificationsView() {
                   <WebhookChannel key={channel.name} channel={channel} />
                 ))}
               </div>
-              <DeadLetters />
+              <UndeliveredNotifications />
             </>
           )
         }
@@ -108,8 +108,8 @@ function WebhookChannel({ channel }: { readonly channel: Webhook }) {
   );
 }
 
-function DeadLetters() {
-  const letters = useQuery({
+function UndeliveredNotifications() {
+  const deadLettersQuery = useQuery({
     queryKey: ['webhooks', 'dead-letters'],
     queryFn: () => bodyOf(api.GET('/v1/webhooks/dead-letters', { params: { query: { limit: 200 } } })),
   });
@@ -121,7 +121,7 @@ function DeadLetters() {
   return (
     <Stack gap="xs" component="section">
       <Title order={2}>Undelivered notifications</Title>
-      <QueryResult query={letters}>
+      <QueryResult query={deadLettersQuery}>
         {({ items }) =>
           items.length === 0 ? (
             <Text size="sm" c="dimmed">

@@ -62,12 +62,14 @@ export function matchesSearch({ name, store, labels }: Cluster, search: string):
  * that cluster's table row already shows.
  */
 export function groupSharedProblems(problems: readonly Problem[], clusters: readonly Cluster[]): Problem[][] {
-  const isOfOneRow = (problem: Problem): boolean =>
+  const isShownInSingleClusterRow = (problem: Problem): boolean =>
     !/^(store|redis|worker|follower)\./.test(problem.code) &&
     problem.clusters.length === 1 &&
     clusters.some((cluster) => listClusterProblems(cluster, [problem]).length > 0);
-  const causes = problems.filter(({ causedBy, severity }) => causedBy === undefined && severity !== 'info');
-  return [...Map.groupBy(causes, ({ code }) => code).values()].filter(
-    (group) => group.length > 1 || !isOfOneRow(group[0]!),
+  const rootCauseProblems = problems.filter(
+    ({ causedBy, severity }) => causedBy === undefined && severity !== 'info',
+  );
+  return [...Map.groupBy(rootCauseProblems, ({ code }) => code).values()].filter(
+    (group) => group.length > 1 || !isShownInSingleClusterRow(group[0]!),
   );
 }

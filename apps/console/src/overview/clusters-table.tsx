@@ -63,13 +63,13 @@ function ClusterRows({ cluster, problems }: ClusterRowsProps) {
   const { name, status } = cluster;
   const { health, followed, running, nextRun } = status;
   const [isOpen, setOpen] = useState(false);
-  const hasNoEvidence = health.status === 'unknown' || health.status === 'starting';
-  const hasDetails = problems.length > 0 || hasNoEvidence;
+  const isHealthUndetermined = health.status === 'unknown' || health.status === 'starting';
+  const hasDetails = problems.length > 0 || isHealthUndetermined;
   const [firstProblem] = problems;
   // A warning must not hide that the cluster is unhealthy, or that its health is unknown.
-  const isTitled =
+  const showsProblemTitleAsStatus =
     firstProblem !== undefined &&
-    (health.status === 'unhealthy' ? firstProblem.severity === 'critical' : !hasNoEvidence);
+    (health.status === 'unhealthy' ? firstProblem.severity === 'critical' : !isHealthUndetermined);
   return (
     <>
       <tr className={isOpen && hasDetails ? 'has-details' : undefined}>
@@ -82,13 +82,13 @@ function ClusterRows({ cluster, problems }: ClusterRowsProps) {
         <td>
           {hasDetails ? (
             <button type="button" className="toggle" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
-              {isTitled ? (
+              {showsProblemTitleAsStatus ? (
                 <Status tone={getProblemTone(firstProblem)}>{firstProblem.title}</Status>
               ) : (
                 <HealthStatus cluster={cluster} />
               )}{' '}
-              {problems.length > Number(isTitled) && (
-                <span className="dim">+{problems.length - Number(isTitled)}</span>
+              {problems.length > Number(showsProblemTitleAsStatus) && (
+                <span className="dim">+{problems.length - Number(showsProblemTitleAsStatus)}</span>
               )}
             </button>
           ) : (
@@ -106,7 +106,7 @@ function ClusterRows({ cluster, problems }: ClusterRowsProps) {
               : `${formatDuration(followed.behindSeconds)} behind`}
         </td>
         <td>
-          <RecentBackups hours={status.recentHours} />
+          <HourlyBackupBars hours={status.recentHours} />
         </td>
         <td>
           <LastDrill cluster={cluster} />
@@ -149,7 +149,7 @@ const HOUR_COLORS = {
  * One bar per hour, oldest first. One SVG path per colour, instead of one element per bar, keeps the page small with
  * hundreds of clusters.
  */
-function RecentBackups({ hours = [] }: { readonly hours: Cluster['status']['recentHours'] }) {
+function HourlyBackupBars({ hours = [] }: { readonly hours: Cluster['status']['recentHours'] }) {
   const successfulHours = hours.filter((hour) => hour === 'proven' || hour === 'stored').length;
   const label = `${successfulHours} of the last ${hours.length} hours have a stored snapshot`;
   if (hours.length === 0) return <span className="dim">unknown</span>;

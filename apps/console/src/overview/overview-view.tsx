@@ -7,7 +7,7 @@ import { type Cluster, clustersQuery } from '../api/clusters.ts';
 import { type Problem, problemsQuery } from '../api/problems.ts';
 import { useHasRole } from '../api/session.ts';
 import { ErrorAlert } from '../ui/error-alert.tsx';
-import { useFilters, FilterSelect } from '../ui/filters.tsx';
+import { useUrlFilters, FilterSelect } from '../ui/filters.tsx';
 import { formatCount, compareNatural } from '../ui/format.ts';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
@@ -64,12 +64,12 @@ interface FilteredClustersProps {
 }
 
 function FilteredClusters({ all, problems }: FilteredClustersProps) {
-  const filters = useFilters();
+  const filters = useUrlFilters();
   const search = useDeferredValue(filters.get('search'));
   const order = filters.get('order') in ORDERS ? (filters.get('order') as Order) : undefined;
   const matchingClusters = all.filter((cluster) => matchesSearch(cluster, search));
   const state = filters.get('state');
-  const shownClusters = useStableOrder(matchingClusters, order).filter(
+  const shownClusters = useStableClusterOrder(matchingClusters, order).filter(
     state in STATES ? STATES[state as keyof typeof STATES].test : () => true,
   );
   // The first render has only one screen of rows. The others follow in a deferred render.
@@ -79,7 +79,7 @@ function FilteredClusters({ all, problems }: FilteredClustersProps) {
   return (
     <>
       <Group gap="sm" align="end" justify="space-between">
-        <StateCounts
+        <HealthFilterButtons
           clusters={matchingClusters}
           selected={state}
           onSelect={(next) => filters.set({ state: next })}
@@ -127,7 +127,7 @@ interface StateCountsProps {
 }
 
 /** The number of clusters in each state. Each count is also a filter. */
-function StateCounts({ clusters, selected, onSelect }: StateCountsProps) {
+function HealthFilterButtons({ clusters, selected, onSelect }: StateCountsProps) {
   const counts = [
     { state: '', tone: undefined, title: 'All', count: clusters.length },
     ...Object.entries(STATES).map(([state, { tone, title, test }]) => ({
@@ -162,15 +162,15 @@ function StateCounts({ clusters, selected, onSelect }: StateCountsProps) {
 const IDLE_MS = 60_000;
 
 /** Keeps the rows in place while the user is active, even if a cluster's status changes. New clusters are appended. */
-function useStableOrder(clusters: readonly Cluster[], order: Order | undefined): Cluster[] {
+function useStableClusterOrder(clusters: readonly Cluster[], order: Order | undefined): Cluster[] {
   const isIdle = useIdle(IDLE_MS, { initialState: false });
   const sortedClusters = sortClusters(clusters, order);
   const names = sortedClusters.map(({ name }) => name);
   const [frozenOrder, setFrozen] = useState({ order, names });
-  const shouldResort =
+  const shouldSortAgain =
     frozenOrder.order !== order || (isIdle && frozenOrder.names.join('\n') !== names.join('\n'));
-  if (shouldResort) setFrozen({ order, names });
-  const positions = new Map((shouldResort ? names : frozenOrder.names).map((name, at) => [name, at]));
+  if (shouldSortAgain) setFrozen({ order, names });
+  const positions = new Map((shouldSortAgain ? names : frozenOrder.names).map((name, at) => [name, at]));
   const getSortPosition = ({ name }: Cluster): number => positions.get(name) ?? positions.size;
   return sortedClusters.sort((a, b) => getSortPosition(a) - getSortPosition(b));
 }

@@ -2,7 +2,7 @@ import { useState } from 'react';
 import { type Cluster } from '../api/clusters.ts';
 import { type Problem } from '../api/problems.ts';
 import { ProblemFindings, getProblemTitle, getProblemTone } from '../problems/problem-finding.tsx';
-import { formatNames } from '../ui/format.ts';
+import { formatTruncatedNameList } from '../ui/format.ts';
 import { InlineCode } from '../ui/inline-code.tsx';
 import { Status } from '../ui/status.tsx';
 import { groupSharedProblems } from './cluster-filters.ts';
@@ -40,7 +40,7 @@ function ProblemGroup({ problems }: Pick<SharedProblemsProps, 'problems'>) {
           {names.length > 1 ? `${names.length} clusters` : <InlineCode text={names[0] ?? ''} />}
         </span>{' '}
         <span className="dim">
-          <InlineCode text={hasOneCause ? firstProblem.cause : formatNames(names)} />
+          <InlineCode text={hasOneCause ? firstProblem.cause : formatTruncatedNameList(names)} />
         </span>
       </summary>
       {isOpen && (

@@ -8,7 +8,7 @@ import { type Cluster, getDefinitionSource } from '../api/clusters.ts';
 import { type Problem } from '../api/problems.ts';
 import { useHasRole } from '../api/session.ts';
 import { buildMassDeletionPath } from '../deleted/mass-deletion.ts';
-import { restorePath } from '../snapshot/restore-point.ts';
+import { buildRestorePagePath } from '../snapshot/restore-point.ts';
 import { useBackUp, useDrill, useMaintenanceTask, useSetSchedulePaused } from '../ui/actions.ts';
 import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
@@ -27,7 +27,7 @@ export function ProblemActions(props: ProblemProps) {
   const Remedy = action && REMEDIES[action];
   return (
     <>
-      {listLinks(props)
+      {listProblemLinks(props)
         .filter(([, href]) => href !== location)
         .map(([label, href]) => (
           <Button key={label} component={Link} href={href} size="compact-sm" variant="default">
@@ -41,22 +41,22 @@ export function ProblemActions(props: ProblemProps) {
   );
 }
 
-function listLinks({ problem, cluster }: ProblemProps): (readonly [label: string, href: string])[] {
+function listProblemLinks({ problem, cluster }: ProblemProps): (readonly [label: string, href: string])[] {
   const { code, store, since, restorePoint, clusters } = problem;
   const [name = ''] = clusters;
   if (restorePoint !== undefined) {
     const { snapshot = 'latest', revision } = restorePoint;
-    const restore = restorePath(
+    const restoreHref = buildRestorePagePath(
       { id: snapshot, cluster: name, atRevision: revision },
       revision === undefined ? 'now' : undefined,
     );
-    if (code !== 'etcd.mass-deletion') return [['Restore cluster…', restore]];
+    if (code !== 'etcd.mass-deletion') return [['Restore cluster…', restoreHref]];
     const lastDeletion = cluster?.status.massDeletion;
     const endTime =
       lastDeletion !== undefined && lastDeletion.revisionBefore === revision ? lastDeletion.until : since;
     return [
       ['Review deleted objects', buildMassDeletionPath(name, { since, until: endTime })],
-      ['Roll back…', restore],
+      ['Roll back…', restoreHref],
     ];
   }
   if (code === 'backup.failed' && cluster?.status.failed !== undefined)
@@ -74,13 +74,13 @@ interface RemedyProps extends ProblemProps {
 }
 
 const REMEDIES: Record<NonNullable<Problem['action']>, (props: RemedyProps) => ReactNode> = {
-  'back-up': BackUp,
-  'confirm-new-cluster': ConfirmNewCluster,
-  acknowledge: Acknowledge,
-  'accept-retention': AcceptRetention,
-  drill: Drill,
-  check: Check,
-  'resume-schedule': ResumeSchedule,
+  'back-up': BackUpNowButton,
+  'confirm-new-cluster': ConfirmNewClusterButton,
+  acknowledge: AcknowledgeButton,
+  'accept-retention': AcceptRetentionButton,
+  drill: RunDrillButton,
+  check: CheckStoreButton,
+  'resume-schedule': ResumeScheduleButton,
 };
 
 interface RemedyButtonProps {
@@ -105,7 +105,7 @@ function RemedyButton({ label, name, action, color }: RemedyButtonProps) {
   );
 }
 
-function BackUp({ name, cluster }: RemedyProps) {
+function BackUpNowButton({ name, cluster }: RemedyProps) {
   const backUp = useBackUp(name);
   return (
     cluster?.status.running === undefined && <RemedyButton label="Back up now" name={name} action={backUp} />
@@ -113,7 +113,7 @@ function BackUp({ name, cluster }: RemedyProps) {
 }
 
 /** Requires a second click, because after the confirmation `latest` refers to the snapshots of the new cluster. */
-function ConfirmNewCluster({ name }: RemedyProps) {
+function ConfirmNewClusterButton({ name }: RemedyProps) {
   const [isConfirming, setConfirming] = useState(false);
   const backUp = useBackUp(name, { newCluster: true });
   const toggle = (
@@ -129,7 +129,7 @@ function ConfirmNewCluster({ name }: RemedyProps) {
   );
 }
 
-function Acknowledge({ name, problem }: RemedyProps) {
+function AcknowledgeButton({ name, problem }: RemedyProps) {
   const request = { params: { path: { cluster: name } }, body: { problem: problem.id } };
   const acknowledge = useAction(
     () => bodyOf(api.POST('/v1/clusters/{cluster}/acknowledgements', request)),
@@ -139,7 +139,7 @@ function Acknowledge({ name, problem }: RemedyProps) {
 }
 
 /** Accepts the snapshots that existed when the problem was shown, and no later ones. */
-function AcceptRetention({ name, problem: { store } }: RemedyProps) {
+function AcceptRetentionButton({ name, problem: { store } }: RemedyProps) {
   const path = { cluster: name };
   const { data } = useQuery({
     queryKey: ['clusters', name, 'retention', store],
@@ -162,17 +162,17 @@ function AcceptRetention({ name, problem: { store } }: RemedyProps) {
   return data?.newest !== undefined && <RemedyButton label="Accept snapshots" name={name} action={accept} />;
 }
 
-function Drill({ name, problem }: RemedyProps) {
+function RunDrillButton({ name, problem }: RemedyProps) {
   return <RemedyButton label="Run drill" name={name} action={useDrill(name, problem.store)} />;
 }
 
-function Check({ name, problem }: RemedyProps) {
+function CheckStoreButton({ name, problem }: RemedyProps) {
   return (
     <RemedyButton label="Check again" name={name} action={useMaintenanceTask(problem.store!, 'check')} />
   );
 }
 
-function ResumeSchedule({ name, cluster }: RemedyProps) {
+function ResumeScheduleButton({ name, cluster }: RemedyProps) {
   const { isPending, mutate } = useSetSchedulePaused(name);
   // Only a cluster that was added through the API can be resumed here. For other clusters, the Settings tab says where
   // they are defined.

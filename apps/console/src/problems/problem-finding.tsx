@@ -1,7 +1,7 @@
 import { type Cluster } from '../api/clusters.ts';
 import { type Problem } from '../api/problems.ts';
 import { Finding } from '../ui/finding.tsx';
-import { formatNames } from '../ui/format.ts';
+import { formatTruncatedNameList } from '../ui/format.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { type Tone } from '../ui/status.tsx';
@@ -39,7 +39,7 @@ export function ProblemFindings({ problems, cluster }: ProblemFindingsProps) {
         <>
           {cluster === undefined &&
             problem.clusters.length > 0 &&
-            `${formatNames(problem.clusters.map(escapeInvisibleCharacters))} · `}
+            `${formatTruncatedNameList(problem.clusters.map(escapeInvisibleCharacters))} · `}
           began <RelativeTime time={problem.since} />
         </>
       }

@@ -14,7 +14,7 @@ interface SignInProps {
 export function SignIn({ openid }: SignInProps) {
   usePageTitle('Sign in');
   const [key, setKey] = useState('');
-  const attempt = useMutation({ mutationFn: signIn });
+  const signInMutation = useMutation({ mutationFn: signIn });
   const returnFragment = encodeURIComponent(location.hash);
   return (
     <Center component="main" mih="100dvh" p="md">
@@ -37,7 +37,7 @@ export function SignIn({ openid }: SignInProps) {
           <form
             onSubmit={(event) => {
               event.preventDefault();
-              attempt.mutate(key.trim());
+              signInMutation.mutate(key.trim());
             }}
           >
             <Stack>
@@ -55,11 +55,11 @@ export function SignIn({ openid }: SignInProps) {
                 value={key}
                 onChange={(event) => setKey(event.currentTarget.value)}
               />
-              {attempt.error !== null && <ErrorAlert error={attempt.error} />}
+              {signInMutation.error !== null && <ErrorAlert error={signInMutation.error} />}
               <Button
                 type="submit"
                 variant={openid === undefined ? 'filled' : 'default'}
-                loading={attempt.isPending}
+                loading={signInMutation.isPending}
               >
                 Sign in
               </Button>

@@ -18,7 +18,7 @@ const STATES: Record<Copy['state'], { readonly tone: Tone; readonly title: strin
 };
 
 /** The store that holds the snapshot, and the state of its copy in each replication target. */
-export function Copies({ record }: { readonly record: SnapshotRecord }) {
+export function SnapshotCopyList({ record }: { readonly record: SnapshotRecord }) {
   const { store, copies } = record;
   return (
     <Stack gap="sm">
@@ -31,7 +31,7 @@ export function Copies({ record }: { readonly record: SnapshotRecord }) {
         </Text>
       </Group>
       {copies.map((copy) => (
-        <CopyLine key={copy.store} record={record} copy={copy} />
+        <CopyStatusRow key={copy.store} record={record} copy={copy} />
       ))}
       {copies.length === 0 && (
         <Text size="sm" c="dimmed">
@@ -42,7 +42,7 @@ export function Copies({ record }: { readonly record: SnapshotRecord }) {
   );
 }
 
-function CopyLine({ record, copy }: { readonly record: SnapshotRecord; readonly copy: Copy }) {
+function CopyStatusRow({ record, copy }: { readonly record: SnapshotRecord; readonly copy: Copy }) {
   const { store, state, at, error } = copy;
   const { tone, title } = STATES[state];
   const canRetry = useHasRole('operator') && (state === 'failed' || state === 'waiting');

@@ -32,9 +32,9 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
   const { snapshot, time, revision } = value;
   const [mode, setMode] = useState(time === 'now' ? 'now' : time ? 'time' : revision ? 'revision' : snapshot);
   const [error, setError] = useState<string>();
-  const times = new Map(snapshots.map((each) => [each.id, formatTime(each.time)]));
-  if (mode === snapshot && !times.has(snapshot))
-    times.set(snapshot, snapshot === 'latest' ? 'Latest snapshot' : snapshot);
+  const snapshotLabelsById = new Map(snapshots.map((each) => [each.id, formatTime(each.time)]));
+  if (mode === snapshot && !snapshotLabelsById.has(snapshot))
+    snapshotLabelsById.set(snapshot, snapshot === 'latest' ? 'Latest snapshot' : snapshot);
   const selectMode = (next: string): void => {
     setMode(next);
     setError(undefined);
@@ -63,7 +63,7 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
         <option value="time">Point in time…</option>
         <option value="revision">Revision…</option>
         <optgroup label="Snapshots">
-          {Array.from(times, ([id, text]) => (
+          {Array.from(snapshotLabelsById, ([id, text]) => (
             <option key={id} value={id}>
               {text}
             </option>
@@ -90,7 +90,7 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
 }
 
 /** Says in one line which state a choice resolved to, and whether it is verified against etcd's hashes. */
-export function PointSummary({ point }: { readonly point: ResolvedPoint }) {
+export function RestorePointSummary({ point }: { readonly point: ResolvedPoint }) {
   const { time, revision, verified } = point;
   return (
     <Text size="sm" span>

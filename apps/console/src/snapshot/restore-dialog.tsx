@@ -44,11 +44,11 @@ export function RestoreDialog({ sources, withSecrets = false, omission, onClose 
   const { cluster, store } = sources[0]!.point;
   const { canShowSecrets } = useStorePermissions({ store });
   const [showSecrets, setShowSecrets] = useState(withSecrets);
-  const [isAllIncluded, setAll] = useState(false);
+  const [includesOwnedObjects, setIncludesOwnedObjects] = useState(false);
   const [recreate, setRecreate] = useState<readonly Recreatable[]>([]);
   const body = {
     store,
-    all: isAllIncluded,
+    all: includesOwnedObjects,
     showSecrets,
     recreate: [...recreate],
     sources: sources.map(({ point, keys, deleted = false }) => ({
@@ -91,8 +91,8 @@ export function RestoreDialog({ sources, withSecrets = false, omission, onClose 
           <Switch
             label="Include owned objects"
             description="For example, the Pods of a Deployment."
-            checked={isAllIncluded}
-            onChange={(event) => setAll(event.currentTarget.checked)}
+            checked={includesOwnedObjects}
+            onChange={(event) => setIncludesOwnedObjects(event.currentTarget.checked)}
           />
           {(Object.keys(RECREATABLE) as Recreatable[]).map((name) => (
             <Switch
@@ -147,24 +147,26 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
         title={`The download contains ${formatCount(included.length)} of ${pluralize(included.length + leftOut.length, 'selected object')}`}
         message={
           included.length > 0
-            ? countByKind(included)
+            ? formatCountsByKind(included)
             : 'All selected objects are left out, for the reasons below.'
         }
       >
         {included.length > 0 && <EntryList label="Included objects" entries={included} />}
       </Finding>
-      {Object.entries(REASONS).map(([reason, { tone, one, advice }]) => {
+      {Object.entries(REASONS).map(([reason, { tone, one: singularNoun, advice }]) => {
         const entries = leftOut.filter((entry) => entry.reason === reason);
         return (
           entries.length > 0 && (
             <Finding
               key={reason}
               tone={tone}
-              title={`${pluralize(entries.length, one)} left out`}
-              message={reason === 'secret' ? 'Workloads may not start without them.' : countByKind(entries)}
+              title={`${pluralize(entries.length, singularNoun)} left out`}
+              message={
+                reason === 'secret' ? 'Workloads may not start without them.' : formatCountsByKind(entries)
+              }
               advice={advice}
             >
-              <EntryList label={`Omitted ${one}s`} entries={entries} />
+              <EntryList label={`Omitted ${singularNoun}s`} entries={entries} />
             </Finding>
           )
         );
@@ -176,8 +178,8 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
           <Finding
             key={text}
             tone="warning"
-            title={`Check ${countByKind(entries)}`}
-            message={formatRemark(text)}
+            title={`Check ${formatCountsByKind(entries)}`}
+            message={adaptCliRemarkToDialog(text)}
           >
             <EntryList label="Affected objects" entries={entries} />
           </Finding>
@@ -217,7 +219,7 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
 }
 
 /** Replaces the options of the command line in a remark with the dialog's switches. */
-function formatRemark(text: string): string {
+function adaptCliRemarkToDialog(text: string): string {
   return text
     .replace(/\(--recreate (\w+)\)/, '(or turn on “Recreate $1”)')
     .replace(/Add (--server-side .*)\.$/, 'The command below therefore has `$1`.')
@@ -225,7 +227,7 @@ function formatRemark(text: string): string {
 }
 
 /** `configmaps: 2, services: 1`. */
-function countByKind(entries: readonly Entry[]): string {
+function formatCountsByKind(entries: readonly Entry[]): string {
   const kinds = Map.groupBy(entries, ({ resource, group }) => formatResource(resource, group));
   return Array.from(kinds, ([kind, { length }]) => `${kind}: ${formatCount(length)}`).join(', ');
 }

@@ -65,7 +65,7 @@ export function buildSnapshotPath(
 }
 
 /** The route that compares two restore points of a cluster. */
-export function comparePath(
+export function buildComparePagePath(
   where: Pick<RestorePoint, 'cluster'> & Partial<RestorePoint>,
   from: PointChoice | undefined,
   to: PointChoice,
@@ -79,7 +79,7 @@ export function comparePath(
 }
 
 /** The route of the commands that restore a whole cluster. Without a store, the API chooses one. */
-export function restorePath(
+export function buildRestorePagePath(
   { id, cluster, store, atRevision }: Omit<RestorePoint, 'store'> & Partial<RestorePoint>,
   time?: string,
 ): string {

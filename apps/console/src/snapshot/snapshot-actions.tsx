@@ -7,7 +7,12 @@ import { api, API_URL } from '../api/client.ts';
 import { useHasRole } from '../api/session.ts';
 import { useAction } from '../ui/use-action.ts';
 import { thawQuery } from './cold-storage.tsx';
-import { type RestorePoint, restorePath, type SnapshotRecord, useStorePermissions } from './restore-point.ts';
+import {
+  type RestorePoint,
+  buildRestorePagePath,
+  type SnapshotRecord,
+  useStorePermissions,
+} from './restore-point.ts';
 import { formatKeepReasons } from './retention-text.ts';
 
 /** The actions that the user's roles allow on a snapshot, and its retention status. */
@@ -39,7 +44,7 @@ export function SnapshotActions({ record }: { readonly record: SnapshotRecord })
   const drill = useDrill(cluster, store);
   return (
     <Group gap="sm">
-      <Button component={Link} href={restorePath(record)}>
+      <Button component={Link} href={buildRestorePagePath(record)}>
         Restore cluster…
       </Button>
       {canDownload && thaw.data?.readable !== false && (

@@ -5,7 +5,7 @@ import { Finding, type FindingProps } from '../ui/finding.tsx';
 import { formatBytes, formatCount, formatDuration, pluralize } from '../ui/format.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { ColdStorageRetrieval } from './cold-storage.tsx';
-import { Copies } from './copies.tsx';
+import { SnapshotCopyList } from './copies.tsx';
 import { MemberHashComparison } from './proof.tsx';
 import { buildSnapshotPath, type SnapshotRecord } from './restore-point.ts';
 import { SnapshotActions } from './snapshot-actions.tsx';
@@ -29,7 +29,7 @@ export function SnapshotDetails({ record }: { readonly record: SnapshotRecord })
           <MemberHashComparison record={record} />
         </Section>
         <Section title="Copies">
-          <Copies record={record} />
+          <SnapshotCopyList record={record} />
         </Section>
         <Section title="Space usage in etcd">
           <SpaceUsage record={record} />

@@ -2,12 +2,12 @@ import { Stack, Title, Group } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { lazy, Suspense } from 'react';
 import { ClusterLink } from '../ui/cluster-link.tsx';
-import { useFilters } from '../ui/filters.tsx';
+import { useUrlFilters } from '../ui/filters.tsx';
 import { navigate } from '../ui/hash-location.ts';
 import { NavTabs } from '../ui/nav-tabs.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult, Loading, NotFound } from '../ui/query-result.tsx';
-import { PointPicker, PointSummary } from './point-picker.tsx';
+import { PointPicker, RestorePointSummary } from './point-picker.tsx';
 import {
   type PointChoice,
   restorePointQuery,
@@ -28,7 +28,7 @@ interface SnapshotViewProps {
 
 /** The details of a snapshot, and the Browse and Compare tabs, which work at any restore point. */
 export default function SnapshotView({ snapshot, tab = '' }: SnapshotViewProps) {
-  const { get } = useFilters();
+  const { get } = useUrlFilters();
   const store = get('store') || undefined;
   // A link may name only the snapshot. Its record then supplies the cluster.
   const record = useQuery({ ...snapshotQuery(snapshot, { store }), enabled: get('cluster') === '' });
@@ -50,7 +50,7 @@ interface PointPageProps {
 function RestorePointPage({ cluster, store, choice, tab }: PointPageProps) {
   const query = useQuery(restorePointQuery(cluster, store, choice));
   const { data: point } = query;
-  const { get } = useFilters();
+  const { get } = useUrlFilters();
   const title = tab === 'keys' ? 'Browse' : tab === 'diff' ? 'Compare' : 'Snapshot';
   usePageTitle(`${title} · ${cluster}`);
   const buildTabPath = (target: 'keys' | 'diff', { snapshot: id, time, revision } = choice): string =>
@@ -72,7 +72,7 @@ function RestorePointPage({ cluster, store, choice, tab }: PointPageProps) {
         <Title order={1} className="long">
           <ClusterLink name={cluster} />
         </Title>
-        {point !== undefined && <PointSummary point={point} />}
+        {point !== undefined && <RestorePointSummary point={point} />}
       </Group>
       <NavTabs
         label="Restore point"

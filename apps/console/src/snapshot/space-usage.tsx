@@ -28,23 +28,25 @@ const MAX_PARTS_SHOWN = 8;
 /** The largest key prefixes. For operators the sizes include all versions of a key, for readers only the current one. */
 export function SpaceUsage({ record }: { readonly record: SnapshotRecord }) {
   const { hasOwnerKey, canBrowse } = useStorePermissions(record);
-  const canCount = useHasRole('operator') && hasOwnerKey;
-  const parts = useQuery({
-    queryKey: ['snapshot', record.id, 'usage', record.store, canCount],
-    queryFn: () => (canCount ? fetchAllVersionUsage(record) : fetchCurrentUsage(record)),
-    enabled: (canCount || canBrowse) && record.encoding === 'rows',
+  const canCountAllVersions = useHasRole('operator') && hasOwnerKey;
+  const prefixUsageQuery = useQuery({
+    queryKey: ['snapshot', record.id, 'usage', record.store, canCountAllVersions],
+    queryFn: () =>
+      canCountAllVersions ? fetchPrefixSizesOfAllVersions(record) : fetchPrefixSizesOfCurrentValues(record),
+    enabled: (canCountAllVersions || canBrowse) && record.encoding === 'rows',
     staleTime: Infinity,
   });
-  const rows = record.buckets.find(({ name }) => name === 'key')?.bytes ?? 0;
+  const keyBucketBytes = record.buckets.find(({ name }) => name === 'key')?.bytes ?? 0;
   return (
     <Stack gap="sm">
       <Text size="sm">
-        The database is {formatBytes(record.bytes.stream)}. Keys and their versions use {formatBytes(rows)}.
-        The rest is overhead, and free space that defragmentation would reclaim.
+        The database is {formatBytes(record.bytes.stream)}. Keys and their versions use{' '}
+        {formatBytes(keyBucketBytes)}. The rest is overhead, and free space that defragmentation would
+        reclaim.
       </Text>
-      {canCount || canBrowse ? (
+      {canCountAllVersions || canBrowse ? (
         record.encoding === 'rows' && (
-          <QueryResult query={parts}>
+          <QueryResult query={prefixUsageQuery}>
             {(loadedParts) => <UsageBars parts={loadedParts} point={record} isLinked={canBrowse} />}
           </QueryResult>
         )
@@ -61,10 +63,10 @@ interface BarsProps {
   readonly isLinked: boolean;
 }
 
-function UsageBars({ parts, point, isLinked }: BarsProps) {
+function UsageBars({ parts: prefixUsages, point, isLinked }: BarsProps) {
   const [isExpanded, setExpanded] = useState(false);
-  const total = parts.reduce((sum, { bytes }) => sum + bytes, 0);
-  const largestBytes = parts[0]?.bytes ?? 1;
+  const total = prefixUsages.reduce((sum, { bytes }) => sum + bytes, 0);
+  const largestBytes = prefixUsages[0]?.bytes ?? 1;
   return (
     <Table verticalSpacing={4} className="bars">
       <Table.Thead>
@@ -75,35 +77,37 @@ function UsageBars({ parts, point, isLinked }: BarsProps) {
         </Table.Tr>
       </Table.Thead>
       <Table.Tbody>
-        {(isExpanded ? parts : parts.slice(0, MAX_PARTS_SHOWN)).map(({ prefix, name, keys, bytes }) => (
-          <Table.Tr key={prefix}>
-            <Table.Td className="long">
-              {isLinked ? (
-                <Anchor component={Link} href={buildSnapshotPath(point, 'keys', { prefix })} size="sm">
-                  {name}
-                </Anchor>
-              ) : (
-                <Text span size="sm">
-                  {name}
+        {(isExpanded ? prefixUsages : prefixUsages.slice(0, MAX_PARTS_SHOWN)).map(
+          ({ prefix, name, keys, bytes }) => (
+            <Table.Tr key={prefix}>
+              <Table.Td className="long">
+                {isLinked ? (
+                  <Anchor component={Link} href={buildSnapshotPath(point, 'keys', { prefix })} size="sm">
+                    {name}
+                  </Anchor>
+                ) : (
+                  <Text span size="sm">
+                    {name}
+                  </Text>
+                )}{' '}
+                <Text span size="xs" c="dimmed">
+                  {pluralize(keys, 'key')}
                 </Text>
-              )}{' '}
-              <Text span size="xs" c="dimmed">
-                {pluralize(keys, 'key')}
-              </Text>
-              <Progress value={(100 * bytes) / largestBytes} size={6} mt={2} aria-hidden />
-            </Table.Td>
-            <Table.Td ta="right" className="nowrap">
-              {formatBytes(bytes)}
-            </Table.Td>
-            <Table.Td ta="right">{((100 * bytes) / Math.max(total, 1)).toFixed(0)} %</Table.Td>
-          </Table.Tr>
-        ))}
+                <Progress value={(100 * bytes) / largestBytes} size={6} mt={2} aria-hidden />
+              </Table.Td>
+              <Table.Td ta="right" className="nowrap">
+                {formatBytes(bytes)}
+              </Table.Td>
+              <Table.Td ta="right">{((100 * bytes) / Math.max(total, 1)).toFixed(0)} %</Table.Td>
+            </Table.Tr>
+          ),
+        )}
       </Table.Tbody>
-      {parts.length > MAX_PARTS_SHOWN && !isExpanded && (
+      {prefixUsages.length > MAX_PARTS_SHOWN && !isExpanded && (
         <Table.Caption>
           <Anchor component="button" type="button" size="sm" onClick={() => setExpanded(true)}>
-            Show {formatCount(parts.length - MAX_PARTS_SHOWN)} more (
-            {formatBytes(parts.slice(MAX_PARTS_SHOWN).reduce((sum, { bytes }) => sum + bytes, 0))})
+            Show {formatCount(prefixUsages.length - MAX_PARTS_SHOWN)} more (
+            {formatBytes(prefixUsages.slice(MAX_PARTS_SHOWN).reduce((sum, { bytes }) => sum + bytes, 0))})
           </Anchor>
         </Table.Caption>
       )}
@@ -113,7 +117,7 @@ function UsageBars({ parts, point, isLinked }: BarsProps) {
 
 const PREFIX_PAGE_SIZE = 200;
 
-async function fetchAllVersionUsage({ id, cluster, store }: RestorePoint): Promise<PrefixUsage[]> {
+async function fetchPrefixSizesOfAllVersions({ id, cluster, store }: RestorePoint): Promise<PrefixUsage[]> {
   const { items } = await bodyOf(
     api.GET('/v1/snapshots/{snapshot}/keys', {
       params: { path: { snapshot: id }, query: { cluster, store, limit: PREFIX_PAGE_SIZE } },
@@ -127,7 +131,7 @@ async function fetchAllVersionUsage({ id, cluster, store }: RestorePoint): Promi
   }));
 }
 
-async function fetchCurrentUsage({ id, cluster, store }: RestorePoint): Promise<PrefixUsage[]> {
+async function fetchPrefixSizesOfCurrentValues({ id, cluster, store }: RestorePoint): Promise<PrefixUsage[]> {
   const parts: PrefixUsage[] = [];
   const fetchPage = (cursor: string | undefined) =>
     api.GET('/v1/snapshots/{snapshot}/levels', {

@@ -16,14 +16,14 @@ interface TextViewerProps {
 export function TextViewer({ text, name, bytes }: TextViewerProps) {
   const [isExpanded, setExpanded] = useState(false);
   const truncatedText = useMemo(() => truncateText(text), [text]);
-  const isCut = truncatedText.length < text.length && !isExpanded;
+  const isTruncated = truncatedText.length < text.length && !isExpanded;
   return (
     <Stack gap="xs">
       <pre className="text" tabIndex={0} aria-label="Text">
-        <HighlightedYaml text={escapeInvisibleCharacters(isCut ? truncatedText : text)} />
+        <HighlightedYaml text={escapeInvisibleCharacters(isTruncated ? truncatedText : text)} />
       </pre>
       <Group gap="xs">
-        {isCut && (
+        {isTruncated && (
           <>
             <Text size="sm">Showing the start of {formatBytes(text.length)}.</Text>
             <Button size="xs" variant="default" onClick={() => setExpanded(true)}>

@@ -26,9 +26,9 @@ interface SnapshotsTableProps {
 export function SnapshotsTable({ page, isStale, cursor, onPageChange, onRefresh }: SnapshotsTableProps) {
   const { items, next: nextCursor, unreachable = [] } = page;
   /** Maps each cursor to the previous page's cursor, because the API only pages forwards. */
-  const [previousCursors, setBefore] = useState<Readonly<Record<string, string>>>({});
+  const [previousCursors, setPreviousCursors] = useState<Readonly<Record<string, string>>>({});
   const showOlder = (): void => {
-    setBefore({ ...previousCursors, [nextCursor!]: cursor });
+    setPreviousCursors({ ...previousCursors, [nextCursor!]: cursor });
     onPageChange(nextCursor!);
   };
   return (

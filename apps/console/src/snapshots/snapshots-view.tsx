@@ -4,7 +4,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { api } from '../api/client.ts';
 import { storesQuery } from '../api/stores.ts';
 import { ClusterSelect } from '../ui/cluster-select.tsx';
-import { FilterSelect, useFilters } from '../ui/filters.tsx';
+import { FilterSelect, useUrlFilters } from '../ui/filters.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
 import { PROOFS } from '../ui/proof-status.tsx';
 import { QueryResult } from '../ui/query-result.tsx';
@@ -16,7 +16,7 @@ type SnapshotFilters = Readonly<Record<(typeof FILTERS)[number], string>>;
 
 export default function SnapshotsView() {
   usePageTitle('Snapshots');
-  const filters = useFilters();
+  const filters = useUrlFilters();
   const snapshotFilters = Object.fromEntries(
     FILTERS.map((name) => [name, filters.get(name)]),
   ) as SnapshotFilters;

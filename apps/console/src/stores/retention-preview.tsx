@@ -23,7 +23,7 @@ export function RetentionPreview({ store }: { readonly store: string }) {
   const names = (clusters ?? []).map(({ name }) => name);
   const preview = useQuery({
     queryKey: ['stores', store, 'preview', names],
-    queryFn: ({ signal }) => previewRetention(store, names, signal),
+    queryFn: ({ signal }) => fetchExpiredCountsByCluster(store, names, signal),
     enabled: clusters !== undefined && names.length <= MAX_AUTOMATIC_CLUSTERS,
     staleTime: 60_000,
   });
@@ -43,7 +43,7 @@ export function RetentionPreview({ store }: { readonly store: string }) {
             {expiring.length === 0
               ? 'no snapshots'
               : pluralize(
-                  expiring.reduce((sum, { goes }) => sum + goes, 0),
+                  expiring.reduce((sum, { goes: expiredCount }) => sum + expiredCount, 0),
                   'snapshot',
                 )}
             .
@@ -58,13 +58,13 @@ export function RetentionPreview({ store }: { readonly store: string }) {
                 </tr>
               </thead>
               <tbody>
-                {expiring.map(({ cluster, goes, stays }) => (
+                {expiring.map(({ cluster, goes: expiredCount, stays: keptCount }) => (
                   <tr key={cluster}>
                     <td className="long">
                       <ClusterLink name={cluster} />
                     </td>
-                    <td className="number">{formatCount(goes)}</td>
-                    <td className="number">{formatCount(stays)}</td>
+                    <td className="number">{formatCount(expiredCount)}</td>
+                    <td className="number">{formatCount(keptCount)}</td>
                   </tr>
                 ))}
               </tbody>
@@ -80,8 +80,8 @@ export function RetentionPreview({ store }: { readonly store: string }) {
  * Returns the clusters that have expired snapshots. The requests run one at a time, to leave connections for
  * the rest of the page.
  */
-async function previewRetention(store: string, clusters: readonly string[], signal: AbortSignal) {
-  const expiringSnapshots = [];
+async function fetchExpiredCountsByCluster(store: string, clusters: readonly string[], signal: AbortSignal) {
+  const clustersWithExpiredSnapshots = [];
   for (const cluster of clusters) {
     const params = { path: { cluster }, query: { store, limit: 1 } };
     try {
@@ -90,11 +90,11 @@ async function previewRetention(store: string, clusters: readonly string[], sign
         stays,
         stopped: anomaly,
       } = await bodyOf(api.GET('/v1/clusters/{cluster}/retention', { params, signal }));
-      if (goes > 0 && anomaly === undefined) expiringSnapshots.push({ cluster, goes, stays });
+      if (goes > 0 && anomaly === undefined) clustersWithExpiredSnapshots.push({ cluster, goes, stays });
     } catch (error) {
       // This error means that the store's key is limited to another cluster.
       if (!(error instanceof ApiProblem && error.code === 'key.wrong-cluster')) throw error;
     }
   }
-  return expiringSnapshots;
+  return clustersWithExpiredSnapshots;
 }

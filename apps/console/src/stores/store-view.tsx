@@ -41,9 +41,9 @@ export default function StoreView({ store: name }: { readonly store: string }) {
   );
 }
 
-function StoreSections({ store, all }: { readonly store: Store; readonly all: readonly Store[] }) {
-  const isLimited = useIsLimitedToClusters();
-  const maintenance = useQuery({ ...maintenanceQuery(store.name), enabled: !isLimited });
+function StoreSections({ store, all: allStores }: { readonly store: Store; readonly all: readonly Store[] }) {
+  const isLimitedToClusters = useIsLimitedToClusters();
+  const maintenance = useQuery({ ...maintenanceQuery(store.name), enabled: !isLimitedToClusters });
   const problems = listStoreProblems(store.name, useQuery(problemsQuery()).data);
   return (
     <>
@@ -51,7 +51,7 @@ function StoreSections({ store, all }: { readonly store: Store; readonly all: re
         <ProblemFindings problems={problems} />
       </Stack>
       <StoreFacts store={store} />
-      {!isLimited && (
+      {!isLimitedToClusters && (
         <>
           <GrowthPlot store={store.name} />
           <QueryResult query={maintenance}>
@@ -59,7 +59,7 @@ function StoreSections({ store, all }: { readonly store: Store; readonly all: re
           </QueryResult>
         </>
       )}
-      <StoreReplication store={store} all={all} />
+      <StoreReplication store={store} all={allStores} />
     </>
   );
 }
@@ -139,7 +139,7 @@ const PENDING_REASONS: Record<string, string> = {
 };
 
 function MaintenanceSummary({ kept: { store, paused, prune, check } }: { readonly kept: Maintenance }) {
-  const waitingClusters = prune.last?.waiting ?? [];
+  const pendingDeletions = prune.last?.waiting ?? [];
   return (
     <div className="halves">
       <section>
@@ -152,7 +152,7 @@ function MaintenanceSummary({ kept: { store, paused, prune, check } }: { readonl
               : `The last prune marked ${pluralize(prune.last.forgotten, 'snapshot')} for deletion, deleted ${pluralize(prune.last.removed, 'snapshot')} and freed ${formatBytes(prune.last.freed.bytes)}, `}
           {prune.last !== undefined && <RelativeTime time={prune.last.finishedAt} />}
         </Text>
-        {waitingClusters.length > 0 && (
+        {pendingDeletions.length > 0 && (
           <table className="rows">
             <thead>
               <tr>
@@ -162,7 +162,7 @@ function MaintenanceSummary({ kept: { store, paused, prune, check } }: { readonl
               </tr>
             </thead>
             <tbody>
-              {waitingClusters.map(({ why, bytes, from }) => (
+              {pendingDeletions.map(({ why, bytes, from }) => (
                 <tr key={why}>
                   <td>{PENDING_REASONS[why] ?? why}</td>
                   <td className="number">{formatBytes(bytes)}</td>
@@ -224,8 +224,14 @@ function MaintenanceTaskHeading({ title, task, store, state }: HeadingProps) {
   );
 }
 
-function StoreReplication({ store, all }: { readonly store: Store; readonly all: readonly Store[] }) {
-  const pairs = all.flatMap(({ name: from, copies = [] }) =>
+function StoreReplication({
+  store,
+  all: allStores,
+}: {
+  readonly store: Store;
+  readonly all: readonly Store[];
+}) {
+  const pairs = allStores.flatMap(({ name: from, copies = [] }) =>
     copies
       .filter(({ store: to }) => from === store.name || to === store.name)
       .map((copy) => ({ from, ...copy })),

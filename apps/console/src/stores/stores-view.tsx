@@ -31,9 +31,9 @@ export default function StoresView() {
 }
 
 function StoresTable({ stores }: { readonly stores: readonly Store[] }) {
-  const isLimited = useIsLimitedToClusters();
+  const isLimitedToClusters = useIsLimitedToClusters();
   const maintenanceQueries = useQueries({
-    queries: stores.map(({ name }) => ({ ...maintenanceQuery(name), enabled: !isLimited })),
+    queries: stores.map(({ name }) => ({ ...maintenanceQuery(name), enabled: !isLimitedToClusters })),
   });
   return (
     <table className="rows stores">
@@ -66,13 +66,20 @@ function StoreRows({ store, maintenance }: StoreRowsProps) {
   const { data } = useQuery(problemsQuery());
   const problems = listStoreProblems(name, data);
   // Only the check results reveal damage, so a store is not shown as good without them.
-  const isGood = state === 'reachable' && data !== undefined && maintenance !== undefined;
+  const isReachableWithStatusLoaded =
+    state === 'reachable' && data !== undefined && maintenance !== undefined;
   return (
     <>
       <tr className={problems.length > 0 ? 'has-details' : undefined}>
         <td className="cluster">
           <StatusIcon
-            tone={problems[0] !== undefined ? getProblemTone(problems[0]) : isGood ? 'good' : 'none'}
+            tone={
+              problems[0] !== undefined
+                ? getProblemTone(problems[0])
+                : isReachableWithStatusLoaded
+                  ? 'good'
+                  : 'none'
+            }
           />
           <Link href={`/stores/${name}`} className="link">
             {name}
@@ -85,10 +92,10 @@ function StoreRows({ store, maintenance }: StoreRowsProps) {
         <td className="number mantine-visible-from-sm">{formatCount(snapshots)}</td>
         <td className="number mantine-visible-from-sm">{formatCount(clusters)}</td>
         <td className="mantine-visible-from-md">
-          <LastRun task={maintenance?.check} />
+          <LastMaintenanceRun task={maintenance?.check} />
         </td>
         <td className="mantine-visible-from-md">
-          <LastRun task={maintenance?.prune} />
+          <LastMaintenanceRun task={maintenance?.prune} />
         </td>
       </tr>
       {problems.length > 0 && (
@@ -102,7 +109,11 @@ function StoreRows({ store, maintenance }: StoreRowsProps) {
   );
 }
 
-function LastRun({ task }: { readonly task: Maintenance['check'] | Maintenance['prune'] | undefined }) {
+function LastMaintenanceRun({
+  task,
+}: {
+  readonly task: Maintenance['check'] | Maintenance['prune'] | undefined;
+}) {
   if (task === undefined) return null;
   if (task.state === 'running') return <span className="dim">running</span>;
   return (

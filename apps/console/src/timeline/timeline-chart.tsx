@@ -6,7 +6,7 @@ import { type PointChoice, NEWEST_WRITE } from '../snapshot/restore-point.ts';
 import { formatCount, pluralize, formatDuration } from '../ui/format.ts';
 import { PROOFS } from '../ui/proof-status.tsx';
 import { TONE_COLORS } from '../ui/status.tsx';
-import { getZoneOffset, formatZone, formatTime, formatAxisTime } from '../ui/time.ts';
+import { getZoneOffsetMinutes, formatZone, formatTime, formatAxisTime } from '../ui/time.ts';
 import { createTimeScale, chooseTicks } from './time-scale.ts';
 
 type Timeline = components['schemas']['Timeline'];
@@ -37,7 +37,7 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
   const visibleSnapshots = snapshots.filter(({ time }) => Date.parse(time) >= startTime);
   const selectedMs = selectedTime === undefined ? endTime : Date.parse(selectedTime);
   const hasActivity = activity.length > 0;
-  const cutOff = hasActivity ? 0 : ACTIVITY_HEIGHT;
+  const hiddenTopPixels = hasActivity ? 0 : ACTIVITY_HEIGHT;
   const lanes = hasActivity ? Object.values(LANES) : [LANES.points];
   const chartTop = lanes[0]![0];
   const selectTime = (time: number): void =>
@@ -54,9 +54,10 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
     const [nearestSnapshot] = visibleSnapshots.toSorted(
       (a, b) => getDistanceFromClick(a.time) - getDistanceFromClick(b.time),
     );
-    const isOnPoints = event.clientY - top + cutOff > LANES.points[0] - 2 * SNAP_PIXELS;
+    const isClickOnRestorePointLane =
+      event.clientY - top + hiddenTopPixels > LANES.points[0] - 2 * SNAP_PIXELS;
     if (
-      isOnPoints &&
+      isClickOnRestorePointLane &&
       nearestSnapshot !== undefined &&
       getDistanceFromClick(nearestSnapshot.time) <= SNAP_PIXELS
     )
@@ -120,20 +121,22 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
         onPointerMove={(event) => setHoverX(event.clientX - event.currentTarget.getBoundingClientRect().left)}
         onPointerLeave={() => setHoverX(undefined)}
       >
-        <svg width="100%" height={HEIGHT - cutOff} aria-hidden>
-          <g transform={`translate(0 ${-cutOff})`}>
-            {chooseTicks(startTime, endTime, Math.max(2, width / 90), getZoneOffset(endTime)).map((tick) => (
-              <g key={tick}>
-                <path className="grid" d={`M${scale.toX(tick)} ${chartTop}V${HEIGHT - 18}`} />
-                <text
-                  x={Math.min(width - 18, Math.max(18, scale.toX(tick)))}
-                  y={HEIGHT - 4}
-                  textAnchor="middle"
-                >
-                  {formatAxisTime(tick)}
-                </text>
-              </g>
-            ))}
+        <svg width="100%" height={HEIGHT - hiddenTopPixels} aria-hidden>
+          <g transform={`translate(0 ${-hiddenTopPixels})`}>
+            {chooseTicks(startTime, endTime, Math.max(2, width / 90), getZoneOffsetMinutes(endTime)).map(
+              (tick) => (
+                <g key={tick}>
+                  <path className="grid" d={`M${scale.toX(tick)} ${chartTop}V${HEIGHT - 18}`} />
+                  <text
+                    x={Math.min(width - 18, Math.max(18, scale.toX(tick)))}
+                    y={HEIGHT - 4}
+                    textAnchor="middle"
+                  >
+                    {formatAxisTime(tick)}
+                  </text>
+                </g>
+              ),
+            )}
             {lanes.map(([top, height]) => (
               <rect key={top} className="lane" y={top} width="100%" height={height} />
             ))}
@@ -189,7 +192,9 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
               </>
             )}
             <text y={LANES.points[0] - 6}>Restore points</text>
-            {hoverX !== undefined && <path className="hover" d={`M${hoverX} ${cutOff}V${HEIGHT - 18}`} />}
+            {hoverX !== undefined && (
+              <path className="hover" d={`M${hoverX} ${hiddenTopPixels}V${HEIGHT - 18}`} />
+            )}
             {selectedMs >= startTime && (
               <path className="cursor" d={`M${scale.toX(selectedMs)} ${chartTop - 4}V${HEIGHT - 18}`} />
             )}

@@ -5,7 +5,7 @@ import { Link } from 'wouter';
 import { api } from '../api/client.ts';
 import { type Cluster } from '../api/clusters.ts';
 import { type Snapshot } from '../cluster/cluster-queries.ts';
-import { PointPicker, PointSummary } from '../snapshot/point-picker.tsx';
+import { PointPicker, RestorePointSummary } from '../snapshot/point-picker.tsx';
 import {
   type PointChoice,
   NEWEST_WRITE,
@@ -13,11 +13,11 @@ import {
   parsePointChoice,
   toPointChoice,
   buildSnapshotPath,
-  comparePath,
-  restorePath,
+  buildComparePagePath,
+  buildRestorePagePath,
 } from '../snapshot/restore-point.ts';
 import { ErrorAlert } from '../ui/error-alert.tsx';
-import { useFilters } from '../ui/filters.tsx';
+import { useUrlFilters } from '../ui/filters.tsx';
 import { QueryResult } from '../ui/query-result.tsx';
 import { TimelineChart } from './timeline-chart.tsx';
 
@@ -31,7 +31,7 @@ interface TimelineSectionProps {
 /** The timeline chart, and the actions for the restore point that is selected on it. The URL holds the selection. */
 export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
   const { name, store } = cluster;
-  const { get, set } = useFilters();
+  const { get, set } = useUrlFilters();
   const range = RANGES.includes(get('range')) ? get('range') : '24h';
   const choice =
     get('point') === '' ? NEWEST_WRITE : parsePointChoice(get('point'), get('time'), get('revision'));
@@ -102,7 +102,7 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
               <Button
                 component={Link}
                 variant="default"
-                href={comparePath(
+                href={buildComparePagePath(
                   resolvedPoint,
                   choice.time === 'now' ? undefined : toPointChoice(resolvedPoint),
                   NEWEST_WRITE,
@@ -110,14 +110,14 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
               >
                 {choice.time === 'now' ? 'Compare' : 'Compare with newest'}
               </Button>
-              <Button component={Link} variant="default" href={restorePath(resolvedPoint)}>
+              <Button component={Link} variant="default" href={buildRestorePagePath(resolvedPoint)}>
                 Restore to this point…
               </Button>
             </Group>
           )}
         </Group>
         <div role="status" className="point-summary">
-          {resolvedPoint !== undefined && <PointSummary point={resolvedPoint} />}
+          {resolvedPoint !== undefined && <RestorePointSummary point={resolvedPoint} />}
         </div>
         {point.error !== null && <ErrorAlert error={point.error} />}
       </Stack>

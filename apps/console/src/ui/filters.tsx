@@ -4,12 +4,12 @@ import { useSearchParams } from 'wouter';
 /**
  * Reads and writes a page's filters, which are kept in the URL. Setting an empty value removes the filter.
  */
-export function useFilters() {
-  const [address, setAddress] = useSearchParams();
+export function useUrlFilters() {
+  const [searchParams, setSearchParams] = useSearchParams();
   return {
-    get: (name: string): string => address.get(name) ?? '',
+    get: (name: string): string => searchParams.get(name) ?? '',
     set: (changes: Readonly<Record<string, string | null>>, { replace = true } = {}): void =>
-      setAddress(
+      setSearchParams(
         (before) => {
           const nextParams = new URLSearchParams(before);
           for (const [name, value] of Object.entries(changes)) {
@@ -33,7 +33,7 @@ interface FilterProps {
 
 /** A drop-down filter. It uses the native select, which renders quickly and works well on phones. */
 export function FilterSelect({ name, label, none, options }: FilterProps) {
-  const filters = useFilters();
+  const filters = useUrlFilters();
   return (
     <NativeSelect
       label={label}

@@ -70,7 +70,7 @@ export function compareNatural(a: string, b: string): number {
 }
 
 /** `a, b, c and 4 more`. */
-export function formatNames(names: readonly string[], limit = 5): string {
+export function formatTruncatedNameList(names: readonly string[], limit = 5): string {
   const shownNames = names.slice(0, limit).join(', ');
   return names.length > limit ? `${shownNames} and ${formatCount(names.length - limit)} more` : shownNames;
 }

@@ -121,13 +121,15 @@ export function Plot({
       const address = links[plot.cursor.idx ?? -1];
       if (address !== undefined) navigate(address);
     });
-    const scheme = new MutationObserver(() => plot.redraw());
-    scheme.observe(document.documentElement, { attributeFilter: ['data-mantine-color-scheme'] });
-    const size = new ResizeObserver(() => plot.setSize({ width: parent.clientWidth, height: HEIGHT }));
-    size.observe(parent);
+    const colorSchemeObserver = new MutationObserver(() => plot.redraw());
+    colorSchemeObserver.observe(document.documentElement, { attributeFilter: ['data-mantine-color-scheme'] });
+    const resizeObserver = new ResizeObserver(() =>
+      plot.setSize({ width: parent.clientWidth, height: HEIGHT }),
+    );
+    resizeObserver.observe(parent);
     return () => {
-      size.disconnect();
-      scheme.disconnect();
+      resizeObserver.disconnect();
+      colorSchemeObserver.disconnect();
       plot.destroy();
     };
   }, [times, values, links, failures, asBars]);

@@ -24,13 +24,13 @@ export function toKey(text: string | undefined, base64: string | undefined): Key
 /** The API refuses longer keys in a request. */
 const MAX_KEY_LENGTH = 1000;
 
-export function isTooLong({ text }: Key): boolean {
+export function isKeyTooLongForApi({ text }: Key): boolean {
   return text.length > MAX_KEY_LENGTH;
 }
 
 /** The API builds no manifest for a binary key or a very long one. Kubernetes writes neither. */
 export function canBeInManifest(key: Key): boolean {
-  return !key.base64 && !isTooLong(key);
+  return !key.base64 && !isKeyTooLongForApi(key);
 }
 
 const MAX_KEY_CHARACTERS = 300;
@@ -56,6 +56,8 @@ const SHOWN_CHARACTERS = 100_000;
 /** Returns the start of a long text. It cuts at a line break if there is one nearby. */
 export function truncateText(text: string, maxLength = SHOWN_CHARACTERS): string {
   if (text.length <= maxLength) return text;
-  const line = text.lastIndexOf('\n', maxLength);
-  return text.slice(0, line > maxLength / 2 ? line + 1 : maxLength).toWellFormed();
+  const lastLineBreakIndex = text.lastIndexOf('\n', maxLength);
+  return text
+    .slice(0, lastLineBreakIndex > maxLength / 2 ? lastLineBreakIndex + 1 : maxLength)
+    .toWellFormed();
 }

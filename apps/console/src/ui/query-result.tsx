@@ -14,10 +14,10 @@ interface QueryResultProps<Data> {
  */
 export function QueryResult<Data>({ query, children }: QueryResultProps<Data>) {
   const { data, error, refetch } = query;
-  const problem = error !== null && <ErrorAlert error={error} onRetry={refetch} />;
+  const errorAlert = error !== null && <ErrorAlert error={error} onRetry={refetch} />;
   return (
     <>
-      {data === undefined ? problem : problem && <Affix className="floating-error">{problem}</Affix>}
+      {data === undefined ? errorAlert : errorAlert && <Affix className="floating-error">{errorAlert}</Affix>}
       {data !== undefined ? children(data) : error === null && <Loading />}
     </>
   );

@@ -15,21 +15,21 @@ export function RelativeTime({ time }: { readonly time: string }) {
 const TICK_MS = 10_000;
 const listeners = new Set<() => void>();
 let timer: ReturnType<typeof setInterval> | undefined;
-let lastReading = 0;
+let cachedNowMs = 0;
 
 /** Returns the current time, and renders the component again every ten seconds. */
 function useNow(): number {
-  return useSyncExternalStore(subscribe, readClock);
+  return useSyncExternalStore(subscribeToClockTicks, getCachedNow);
 }
 
 /** React needs the same value throughout a render, so the clock is read at most once a second. */
-function readClock(): number {
-  if (Math.abs(Date.now() - lastReading) >= 1000) lastReading = Date.now();
-  return lastReading;
+function getCachedNow(): number {
+  if (Math.abs(Date.now() - cachedNowMs) >= 1000) cachedNowMs = Date.now();
+  return cachedNowMs;
 }
 
 /** All components share one timer, because a list can show hundreds of timestamps. */
-function subscribe(onTick: () => void): () => void {
+function subscribeToClockTicks(onTick: () => void): () => void {
   listeners.add(onTick);
   timer ??= setInterval(() => {
     for (const notify of listeners) notify();

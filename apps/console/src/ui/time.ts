@@ -14,27 +14,27 @@ export function setTimeZone(zone: 'utc' | 'local'): void {
 }
 
 /** Minutes east of UTC at the given time, in the zone that the user has chosen. */
-export function getZoneOffset(time: number): number {
+export function getZoneOffsetMinutes(time: number): number {
   return usesUtc() ? 0 : -new Date(time).getTimezoneOffset();
 }
 
 /** Formats an offset in minutes as `UTC` or `UTC+01:00`. */
-export function formatZone(offset = getZoneOffset(Date.now())): string {
+export function formatZone(offset = getZoneOffsetMinutes(Date.now())): string {
   if (offset === 0) return 'UTC';
   const hoursAndMinutes = new Date(Math.abs(offset) * 60_000).toISOString().slice(11, 16);
   return `UTC${offset < 0 ? '-' : '+'}${hoursAndMinutes}`;
 }
 
 /** `2026-12-21 06:10:39 UTC`. */
-export function formatTime(time: string | number, offset = getZoneOffset(+new Date(time))): string {
+export function formatTime(time: string | number, offset = getZoneOffsetMinutes(+new Date(time))): string {
   const shiftedTime = new Date(+new Date(time) + offset * 60_000).toISOString();
   return `${shiftedTime.slice(0, 10)} ${shiftedTime.slice(11, 19)} ${formatZone(offset)}`;
 }
 
 /** The label of a tick on a time axis: the month and day at midnight, and the time otherwise. */
 export function formatAxisTime(time: number): string {
-  const [date = '', clock = ''] = formatTime(time).split(' ');
-  return clock === '00:00:00' ? date.slice(5) : clock.slice(0, 5);
+  const [date = '', timeOfDay = ''] = formatTime(time).split(' ');
+  return timeOfDay === '00:00:00' ? date.slice(5) : timeOfDay.slice(0, 5);
 }
 
 /** `13:17, 14:17 UTC`. A time includes its date when the day changes. */
@@ -42,9 +42,9 @@ export function formatTimeList(times: readonly string[]): string {
   const texts = [Date.now(), ...times].map((time) => formatTime(time).split(' ') as [string, string, string]);
   return texts
     .slice(1)
-    .map(([date, clock, zone], at) => {
+    .map(([date, timeOfDay, zone], at) => {
       const day = date === texts[at]![0] ? '' : `${date.slice(5)} `;
-      return `${day}${clock.slice(0, 5)}${zone === texts[at + 2]?.[2] ? '' : ` ${zone}`}`;
+      return `${day}${timeOfDay.slice(0, 5)}${zone === texts[at + 2]?.[2] ? '' : ` ${zone}`}`;
     })
     .join(', ');
 }
@@ -86,8 +86,8 @@ const DATE_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC
  */
 export function parseTime(text: string, now = Date.now()): string | undefined {
   const age = text.trim().endsWith(' ago') ? parseDuration(text.trim().slice(0, -4)) : undefined;
-  const [, date, clock, utc, offset] = DATE_TIME.exec(text.trim()) ?? [];
+  const [, date, timeOfDay, utc, offset] = DATE_TIME.exec(text.trim()) ?? [];
   const zone = offset ?? (utc !== undefined || usesUtc() ? 'Z' : '');
-  const time = new Date(age === undefined ? Date.parse(`${date}T${clock}${zone}`) : now - age * 1000);
+  const time = new Date(age === undefined ? Date.parse(`${date}T${timeOfDay}${zone}`) : now - age * 1000);
   return Number.isNaN(+time) ? undefined : time.toISOString();
 }

@@ -9,11 +9,11 @@ import { describeError } from './error-alert.tsx';
  * @param describe returns the notification's text for a successful response
  */
 export function useAction<Result, Input = void>(
-  act: (input: Input) => Promise<Result>,
+  sendRequest: (input: Input) => Promise<Result>,
   describe: (result: Result) => string,
 ) {
   return useMutation({
-    mutationFn: act,
+    mutationFn: sendRequest,
     onSuccess: (result) => {
       notifications.show({ message: describe(result) });
       // Not awaited: the button should stop spinning as soon as the action has succeeded.

@@ -79,7 +79,7 @@ export interface RestoreApi extends Pick<KlosetApi, 'backUp' | 'job' | 'cluster'
 const TEMPORARY_ERROR_CODES: readonly string[] = ['idempotency.under-way', 'auth.unauthenticated'];
 
 /** Whether the API refused a request for good, so that repeating it cannot help. */
-export function isFinalApiError(error: unknown): error is ApiProblem & { readonly code: string } {
+export function isPermanentApiError(error: unknown): error is ApiProblem & { readonly code: string } {
   if (!(error instanceof ApiProblem) || error.code === undefined) return false;
   return error.status >= 400 && error.status < 429 && !TEMPORARY_ERROR_CODES.includes(error.code);
 }
@@ -188,10 +188,10 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
  */
 async function fetchWithRateLimitRetry(request: Request, timeoutMs = TIMEOUT_MS): Promise<Response> {
   for (;;) {
-    const answer = await fetch(request.clone(), { signal: AbortSignal.timeout(timeoutMs) });
-    const seconds = Number(answer.headers.get('retry-after'));
-    if (answer.status !== 429 || !(seconds > 0)) return answer;
-    await answer.body?.cancel();
-    await sleep(Math.min(seconds * 1000, LONGEST_WAIT_MS));
+    const response = await fetch(request.clone(), { signal: AbortSignal.timeout(timeoutMs) });
+    const retryAfterSeconds = Number(response.headers.get('retry-after'));
+    if (response.status !== 429 || !(retryAfterSeconds > 0)) return response;
+    await response.body?.cancel();
+    await sleep(Math.min(retryAfterSeconds * 1000, LONGEST_WAIT_MS));
   }
 }

@@ -61,7 +61,7 @@ interface Kind {
   ) => Promise<ProductSteps | undefined> | string | undefined;
 }
 
-const entry = (secretName: string, key: string): SecretEntry => ({ secretName, key });
+const buildSecretEntry = (secretName: string, key: string): SecretEntry => ({ secretName, key });
 const NOT_IN_SECRETS = 'its CA, client certificate and key are not all in Secrets of one namespace';
 const CLIENT_PORT = 2379;
 /** The most endpoints that the API accepts for one cluster. */
@@ -70,7 +70,7 @@ const STATEFUL_SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', plural: 'stat
 
 const SEE_MANUAL = 'See docs/services/hosted-control-planes.md.';
 
-function refuseRestoreIfOwnedBy(group: string, reason: string): Kind['restore'] {
+function createOwnerRefusalCheck(group: string, reason: string): Kind['restore'] {
   return (set) => (isOwnedBy(set, group) ? `${reason} ${SEE_MANUAL}` : undefined);
 }
 
@@ -102,7 +102,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
         // A BackupTarget can only refer to Secrets in its own namespace.
         const isUsable =
           reference?.['namespace'] === namespace && name !== undefined && keyPath !== undefined;
-        return isUsable ? entry(name, keyPath) : undefined;
+        return isUsable ? buildSecretEntry(name, keyPath) : undefined;
       };
       const tls = { ca: toSecretEntry(ca), cert: toSecretEntry(cert), key: toSecretEntry(key) };
       if (tls.ca === undefined || tls.cert === undefined || tls.key === undefined) return NOT_IN_SECRETS;
@@ -124,7 +124,10 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
       const namespace = metadata.namespace!;
       const etcd = getObject(spec, 'etcd');
       const secret = 'etcd-client-tls';
-      const client = { cert: entry(secret, 'etcd-client.crt'), key: entry(secret, 'etcd-client.key') };
+      const client = {
+        cert: buildSecretEntry(secret, 'etcd-client.crt'),
+        key: buildSecretEntry(secret, 'etcd-client.key'),
+      };
       const encryption = getObject(spec, 'secretEncryption', 'aescbc');
       const encryptionSecretNames = ['activeKey', 'backupKey'].flatMap(
         (key) => getReferenceName(encryption, key) ?? [],
@@ -134,7 +137,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
         return {
           namespace,
           endpoints: [`https://etcd-client.${namespace}.svc:${CLIENT_PORT}`],
-          tls: { ca: entry('etcd-signer', 'ca.crt'), ...client },
+          tls: { ca: buildSecretEntry('etcd-signer', 'ca.crt'), ...client },
           keys,
         };
       const endpoint = getString(getObject(etcd, 'unmanaged'), 'endpoint');
@@ -144,7 +147,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
             namespace,
             endpoints: [endpoint],
             keys,
-            tls: { ca: entry(secret, 'etcd-client-ca.crt'), ...client },
+            tls: { ca: buildSecretEntry(secret, 'etcd-client-ca.crt'), ...client },
           };
     },
   },
@@ -152,7 +155,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     apiVersion: 'druid.gardener.cloud/v1alpha1',
     kind: 'Etcd',
     plural: 'etcds',
-    restore: refuseRestoreIfOwnedBy(
+    restore: createOwnerRefusalCheck(
       'druid.gardener.cloud',
       "Gardener's sidecar owns the data directory, and may replace restored data with its own newest backup.",
     ),
@@ -170,7 +173,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
         ...state,
         endpoints: [`https://${host}`],
         tls: {
-          ca: entry(caName, getString(ca, 'dataKey') ?? 'ca.crt'),
+          ca: buildSecretEntry(caName, getString(ca, 'dataKey') ?? 'ca.crt'),
           ...buildClientCertificateEntries(client),
         },
       };
@@ -179,19 +182,19 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   k0smotron: {
     ...STATEFUL_SET,
     selector: 'component=etcd',
-    restore: refuseRestoreIfOwnedBy('k0smotron.io', formatCannotPauseReason('k0smotron')),
+    restore: createOwnerRefusalCheck('k0smotron.io', formatCannotPauseReason('k0smotron')),
     // An `app` label on the k0smotron Cluster overrides `app=k0smotron`, so the StatefulSet is also recognized by its name.
     includes: ({ metadata: { name, labels } }) =>
       labels?.['app'] === 'k0smotron' || /^kmc-.+-etcd$/.test(name),
     find(set) {
-      const location = locateLabelledStatefulSet(set, 'cluster', (name) => ({
+      const connection = findLabelledEtcdConnection(set, 'cluster', (name) => ({
         // Cluster API names each Secret `<cluster>-<purpose>`, and stores a CA certificate under `tls.crt`.
-        ca: entry(`${name}-etcd`, 'tls.crt'),
+        ca: buildSecretEntry(`${name}-etcd`, 'tls.crt'),
         ...buildClientCertificateEntries(`${name}-apiserver-etcd-client`),
       }));
-      return typeof location === 'string'
-        ? location
-        : { ...location, keys: ['ca', 'sa', 'proxy'].map((purpose) => `${location.name}-${purpose}`) };
+      return typeof connection === 'string'
+        ? connection
+        : { ...connection, keys: ['ca', 'sa', 'proxy'].map((purpose) => `${connection.name}-${purpose}`) };
     },
   },
   vcluster: {
@@ -202,17 +205,17 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
         ? `vCluster deletes restored pods when it starts, unless its own restore has reset them. ${SEE_MANUAL}`
         : undefined,
     find: (set) =>
-      locateLabelledStatefulSet(set, 'release', (name) => ({
-        ca: entry(`${name}-certs`, 'etcd-ca.crt'),
-        cert: entry(`${name}-certs`, 'apiserver-etcd-client.crt'),
-        key: entry(`${name}-certs`, 'apiserver-etcd-client.key'),
+      findLabelledEtcdConnection(set, 'release', (name) => ({
+        ca: buildSecretEntry(`${name}-certs`, 'etcd-ca.crt'),
+        cert: buildSecretEntry(`${name}-certs`, 'apiserver-etcd-client.crt'),
+        key: buildSecretEntry(`${name}-certs`, 'apiserver-etcd-client.key'),
       })),
   },
   'etcd-operator': {
     apiVersion: 'operator.etcd.io/v1alpha1',
     kind: 'EtcdCluster',
     plural: 'etcdclusters',
-    restore: refuseRestoreIfOwnedBy('operator.etcd.io', formatCannotPauseReason('etcd-operator')),
+    restore: createOwnerRefusalCheck('operator.etcd.io', formatCannotPauseReason('etcd-operator')),
     find({ metadata: { name, namespace = '' }, spec }) {
       // Up to version 0.3, the members serve plain HTTP even if `spec.tls` makes the operator issue
       // certificates.
@@ -227,19 +230,21 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
       const host = `${name}-client.${namespace}.svc:${CLIENT_PORT}`;
       const tls = getObject(spec, 'tls', 'client');
       if (tls === undefined) return { namespace, endpoints: [`http://${host}`] };
-      const isIssued = getObject(tls, 'certManager', 'operatorClientIssuerRef') !== undefined;
-      const client = isIssued
+      const isIssuedByCertManager = getObject(tls, 'certManager', 'operatorClientIssuerRef') !== undefined;
+      const client = isIssuedByCertManager
         ? `${name}-operator-client-tls`
         : getReferenceName(tls, 'operatorClientSecretRef');
-      const root = getReferenceName(spec, 'auth', 'rootCredentialsSecretRef');
+      const rootSecretName = getReferenceName(spec, 'auth', 'rootCredentialsSecretRef');
       return {
         namespace,
         endpoints: [`https://${host}`],
         tls: {
-          ca: entry(getReferenceName(tls, 'serverSecretRef') ?? `${name}-server-tls`, 'ca.crt'),
+          ca: buildSecretEntry(getReferenceName(tls, 'serverSecretRef') ?? `${name}-server-tls`, 'ca.crt'),
           ...buildClientCertificateEntries(client),
         },
-        ...(root === undefined ? {} : { auth: { user: 'root', password: entry(root, 'password') } }),
+        ...(rootSecretName === undefined
+          ? {}
+          : { auth: { user: 'root', password: buildSecretEntry(rootSecretName, 'password') } }),
       };
     },
   },
@@ -247,18 +252,21 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     apiVersion: 'etcd.aenix.io/v1alpha1',
     kind: 'EtcdCluster',
     plural: 'etcdclusters',
-    restore: refuseRestoreIfOwnedBy('etcd.aenix.io', formatCannotPauseReason("Ænix's operator")),
+    restore: createOwnerRefusalCheck('etcd.aenix.io', formatCannotPauseReason("Ænix's operator")),
     find({ metadata: { name, namespace = '' }, spec }) {
       const service = getReferenceName(spec, 'serviceTemplate', 'metadata') ?? name;
       const host = `${service}.${namespace}.svc:${CLIENT_PORT}`;
       const tls = getObject(spec, 'security', 'tls');
-      const server = getString(tls, 'serverSecret');
-      if (server === undefined) return { namespace, endpoints: [`http://${host}`] };
-      const ca = getString(tls, 'serverTrustedCASecret') ?? server;
+      const serverSecretName = getString(tls, 'serverSecret');
+      if (serverSecretName === undefined) return { namespace, endpoints: [`http://${host}`] };
+      const ca = getString(tls, 'serverTrustedCASecret') ?? serverSecretName;
       return {
         namespace,
         endpoints: [`https://${host}`],
-        tls: { ca: entry(ca, 'ca.crt'), ...buildClientCertificateEntries(getString(tls, 'clientSecret')) },
+        tls: {
+          ca: buildSecretEntry(ca, 'ca.crt'),
+          ...buildClientCertificateEntries(getString(tls, 'clientSecret')),
+        },
       };
     },
   },
@@ -266,7 +274,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     ...STATEFUL_SET,
     // A StatefulSet does not say whether its members use TLS. The `tls` setting of the discovery entry
     // decides.
-    find: (set) => locateStatefulSet(set, ''),
+    find: (set) => findStatefulSetConnection(set, ''),
   },
 };
 
@@ -285,18 +293,18 @@ const HYPERSHIFT_KEYS = [
  * Locates the etcd of a StatefulSet whose `label` holds the control plane's name. The TLS Secret names derive
  * from that name.
  */
-function locateLabelledStatefulSet(
+function findLabelledEtcdConnection(
   set: ControlPlaneObject,
   label: string,
   buildTls: (name: string) => EtcdConnection['tls'],
 ): EtcdConnection | string {
   const name = set.metadata.labels?.[label];
-  const location = locateStatefulSet(set, 'https://');
+  const connection = findStatefulSetConnection(set, 'https://');
   if (name === undefined) return `it has no label ${label}`;
-  return typeof location === 'string' ? location : { ...location, name, tls: buildTls(name) };
+  return typeof connection === 'string' ? connection : { ...connection, name, tls: buildTls(name) };
 }
 
-function locateStatefulSet(
+function findStatefulSetConnection(
   { metadata: { name, namespace = '' }, spec }: ControlPlaneObject,
   scheme: string,
 ): EtcdConnection | string {
@@ -313,7 +321,7 @@ function buildClientCertificateEntries(secretName: string | undefined): {
   key?: SecretEntry;
 } {
   if (secretName === undefined) return {};
-  return { cert: entry(secretName, 'tls.crt'), key: entry(secretName, 'tls.key') };
+  return { cert: buildSecretEntry(secretName, 'tls.crt'), key: buildSecretEntry(secretName, 'tls.key') };
 }
 
 /**
@@ -324,11 +332,11 @@ function listMemberEndpoints(
   name: string,
   service: string,
   namespace: string,
-  members: unknown,
+  memberCount: unknown,
   scheme: string,
 ): string[] {
   return Array.from(
-    { length: Math.min(Number(members), MAX_ENDPOINTS) },
+    { length: Math.min(Number(memberCount), MAX_ENDPOINTS) },
     (_, index) => `${scheme}${name}-${index}.${service}.${namespace}.svc:${CLIENT_PORT}`,
   );
 }

@@ -6,7 +6,7 @@ import { type ManagementCluster } from '../management-cluster.ts';
 import { type BackupTarget, type TargetSpec } from '../resources/backup-target.ts';
 import { buildResourcePath } from '../resources/api-group.ts';
 import { toClusterDefinition } from '../resources/target-schema.ts';
-import { findTargets, FOUND_BY, type DiscoveredTarget, type Skipped } from './find-targets.ts';
+import { discoverTargets, FOUND_BY, type DiscoveredTarget, type Skipped } from './find-targets.ts';
 
 /**
  * Makes Kubernetes reject a misspelt field in the configured spec. By default it would drop the field
@@ -43,7 +43,7 @@ export class Discovery {
     const management = this.#management;
     const existingTargets = management.targets.all();
     if (existingTargets === undefined) return;
-    const discoveryResult = await findTargets(management.kube, this.#discover);
+    const discoveryResult = await discoverTargets(management.kube, this.#discover);
     const skippedObjects = [...discoveryResult.skipped];
     for (const desiredTarget of discoveryResult.targets) {
       try {

@@ -4,7 +4,7 @@ import { KubeApiError } from '../errors.ts';
 import { type KubeClient } from '../kube/kube-client.ts';
 import { type ManagementCluster } from '../management-cluster.ts';
 import { type BackupTarget } from '../resources/backup-target.ts';
-import { findTargets } from './find-targets.ts';
+import { discoverTargets } from './find-targets.ts';
 import { Discovery } from './discovery.ts';
 import { type DiscoveredKind, type ControlPlaneObject, KINDS } from './control-plane-kinds.ts';
 
@@ -136,7 +136,7 @@ describe('discovery of hosted control planes', () => {
         { kind, spec: { store: 'main' } },
         { kind: kind === 'kamaji' ? ('hypershift' as const) : ('kamaji' as const), spec: { store: 'main' } },
       ];
-      const { targets } = await findTargets(
+      const { targets } = await discoverTargets(
         kubeWith(kind, { metadata: of, spec } as ControlPlaneObject),
         discover,
       );
@@ -164,7 +164,7 @@ describe('discovery of hosted control planes', () => {
   ])('attaches the Secrets that a restore of a %s control plane needs', async (kind, spec, names) => {
     const labels = { cluster: 'prod', release: 'prod' };
     const object = { metadata: { ...labelled, labels }, spec } as ControlPlaneObject;
-    const { targets } = await findTargets(kubeWith(kind, object), [{ kind, spec: {} }]);
+    const { targets } = await discoverTargets(kubeWith(kind, object), [{ kind, spec: {} }]);
     const attach = names.map((secretName) => ({ secretName, optional: true }));
     expect(targets[0]!.spec.attach).toEqual(expect.arrayContaining(attach));
   });
@@ -181,7 +181,7 @@ describe('discovery of hosted control planes', () => {
       metadata: { name: `store-${index}` },
       spec,
     }));
-    const found = await findTargets(kubeWith('kamaji', ...objects), [{ kind: 'kamaji', spec: {} }]);
+    const found = await discoverTargets(kubeWith('kamaji', ...objects), [{ kind: 'kamaji', spec: {} }]);
     expect(found).toMatchObject({
       targets: [],
       skipped: [
@@ -206,7 +206,7 @@ describe('discovery of hosted control planes', () => {
             }),
     } as unknown as KubeClient;
     const kinds = ['kamaji', 'etcd-druid', 'statefulset'] as const;
-    const { targets, skipped } = await findTargets(
+    const { targets, skipped } = await discoverTargets(
       kube,
       kinds.map((kind) => ({ kind, spec: {} })),
     );
@@ -217,7 +217,7 @@ describe('discovery of hosted control planes', () => {
   it('merges the discovered Secrets with the configured attachments', async () => {
     const kube = kubeWith('kamaji', { metadata, spec: dataStore });
     const attached = async (...attach: object[]): Promise<unknown> =>
-      (await findTargets(kube, [{ kind: 'kamaji', spec: { attach } }])).targets[0]!.spec.attach;
+      (await discoverTargets(kube, [{ kind: 'kamaji', spec: { attach } }])).targets[0]!.spec.attach;
     expect(await attached({ secretName: 'more' }, { secretName: 'root' })).toEqual([
       { secretName: 'more' },
       { secretName: 'root' },
@@ -232,7 +232,7 @@ describe('discovery of hosted control planes', () => {
       [3, undefined],
     ]) {
       const kube = kubeWith('etcd-druid', { metadata, spec: { replicas } });
-      expect((await findTargets(kube, [{ kind: 'etcd-druid', spec: {} }])).targets[0]!.spec.suspend).toBe(
+      expect((await discoverTargets(kube, [{ kind: 'etcd-druid', spec: {} }])).targets[0]!.spec.suspend).toBe(
         suspend,
       );
     }
@@ -244,7 +244,9 @@ describe('discovery of hosted control planes', () => {
       metadata: { ...metadata, name, labels },
       spec: { serviceName: name },
     }));
-    const { targets } = await findTargets(kubeWith('k0smotron', ...sets), [{ kind: 'k0smotron', spec: {} }]);
+    const { targets } = await discoverTargets(kubeWith('k0smotron', ...sets), [
+      { kind: 'k0smotron', spec: {} },
+    ]);
     expect(KINDS.k0smotron.selector).not.toContain('app=');
     expect(targets.map(({ spec }) => spec.endpoints)).toEqual([
       ['https://kmc-prod-etcd-0.kmc-prod-etcd.tenant.svc:2379'],
@@ -254,7 +256,7 @@ describe('discovery of hosted control planes', () => {
   it('builds one BackupTarget if several entries match the same control plane', async () => {
     const object = { metadata, spec: { serviceName: 'etcd' } } as ControlPlaneObject;
     const discover = ['first', 'second'].map((store) => ({ kind: 'statefulset' as const, spec: { store } }));
-    const { targets } = await findTargets(kubeWith('statefulset', object), discover);
+    const { targets } = await discoverTargets(kubeWith('statefulset', object), discover);
     expect(targets.map(({ spec }) => spec.store)).toEqual(['first']);
   });
 

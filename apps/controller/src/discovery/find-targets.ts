@@ -38,7 +38,7 @@ export interface Skipped {
  * stop the others. A control plane that several entries find, such as an `EtcdCluster` and its `StatefulSet`, belongs to the
  * first entry.
  */
-export async function findTargets(
+export async function discoverTargets(
   kube: KubeClient,
   discover: ControllerConfig['discover'],
 ): Promise<{ targets: readonly DiscoveredTarget[]; skipped: readonly Skipped[] }> {
@@ -59,13 +59,18 @@ export async function findTargets(
       continue;
     }
     for (const object of objects) {
-      const builtTarget = buildTarget(kind, object, spec);
-      const { namespace, name } = typeof builtTarget === 'string' ? object.metadata : builtTarget.metadata;
+      const targetOrSkipReason = buildTarget(kind, object, spec);
+      const { namespace, name } =
+        typeof targetOrSkipReason === 'string' ? object.metadata : targetOrSkipReason.metadata;
       const qualifiedName = [namespace, name].filter(Boolean).join('/');
       if (targets.has(qualifiedName)) continue;
-      if (typeof builtTarget === 'string')
-        skippedObjects.push({ kind, object: `${KINDS[kind].kind} ${qualifiedName}`, reason: builtTarget });
-      else targets.set(qualifiedName, builtTarget);
+      if (typeof targetOrSkipReason === 'string')
+        skippedObjects.push({
+          kind,
+          object: `${KINDS[kind].kind} ${qualifiedName}`,
+          reason: targetOrSkipReason,
+        });
+      else targets.set(qualifiedName, targetOrSkipReason);
     }
   }
   return { targets: [...targets.values()], skipped: skippedObjects };
@@ -99,12 +104,12 @@ function buildTarget(
   spec: Readonly<Record<string, unknown>>,
 ): DiscoveredTarget | string {
   const { apiVersion, kind, find } = KINDS[foundBy];
-  const location = find(object);
-  if (typeof location === 'string') return location;
-  if (location.endpoints.length === 0) return 'it has no etcd members';
+  const connection = find(object);
+  if (typeof connection === 'string') return connection;
+  if (connection.endpoints.length === 0) return 'it has no etcd members';
   const { name, uid } = object.metadata;
-  const { namespace, name: targetName = name, keys = [], ...locationFields } = location;
-  const targetSpec = { ...locationFields, ...spec } as unknown as TargetSpec;
+  const { namespace, name: targetName = name, keys = [], ...connectionFields } = connection;
+  const targetSpec = { ...connectionFields, ...spec } as unknown as TargetSpec;
   return {
     apiVersion: `${GROUP}/${VERSION}`,
     kind: 'BackupTarget',
@@ -122,9 +127,12 @@ function buildTarget(
  * Merges the configured `attach` list with the discovered Secrets. TLS Secrets are included because they
  * often hold the CA's key too. An empty `attach` list disables attachments.
  */
-function mergeAttachments({ tls, attach }: TargetSpec, keys: readonly string[]): Pick<TargetSpec, 'attach'> {
+function mergeAttachments(
+  { tls, attach }: TargetSpec,
+  keySecretNames: readonly string[],
+): Pick<TargetSpec, 'attach'> {
   const tlsEntries = Object.values((tls ?? {}) as Record<string, Partial<SecretEntry>>);
-  const names = new Set([...tlsEntries.flatMap(({ secretName }) => secretName ?? []), ...keys]);
+  const names = new Set([...tlsEntries.flatMap(({ secretName }) => secretName ?? []), ...keySecretNames]);
   for (const { secretName } of attach ?? []) names.delete(secretName);
   if (names.size === 0 || attach?.length === 0) return {};
   return { attach: [...(attach ?? []), ...[...names].map((secretName) => ({ secretName, optional: true }))] };

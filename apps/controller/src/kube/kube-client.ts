@@ -70,7 +70,7 @@ export class KubeClient {
   }
 
   get<Answer>(path: string): Promise<Answer> {
-    return this.#call('GET', path);
+    return this.#sendRequest('GET', path);
   }
 
   /** Like `get`, but returns undefined if the object does not exist. */
@@ -80,25 +80,25 @@ export class KubeClient {
 
   /** Applies a JSON merge patch (RFC 7386). */
   patch<Answer>(path: string, patch: object): Promise<Answer> {
-    return this.#call('PATCH', path, patch);
+    return this.#sendRequest('PATCH', path, patch);
   }
 
   /** @param options Kubernetes' DeleteOptions */
   async removeIfPresent(path: string, options?: object): Promise<void> {
-    await this.#call('DELETE', path, options).catch(ignoreNotFound);
+    await this.#sendRequest('DELETE', path, options).catch(ignoreNotFound);
   }
 
   create<Answer>(path: string, object: object): Promise<Answer> {
-    return this.#call('POST', path, object);
+    return this.#sendRequest('POST', path, object);
   }
 
   /** Fails with 409 if the object has changed since it was read. */
   replace<Answer>(path: string, object: object): Promise<Answer> {
-    return this.#call('PUT', path, object);
+    return this.#sendRequest('PUT', path, object);
   }
 
   async remove(path: string): Promise<void> {
-    await this.#call('DELETE', path);
+    await this.#sendRequest('DELETE', path);
   }
 
   /** Lists all objects, following pagination. */
@@ -125,15 +125,15 @@ export class KubeClient {
     await closeDispatcher(await lastSignIn?.catch(() => undefined));
   }
 
-  async #call<Answer>(method: string, path: string, body?: object, attempt = 1): Promise<Answer> {
-    const requestText = `${method} ${path.replace(/\?.*/, '')}`;
-    const signedIn = await this.#signIn();
+  async #sendRequest<Answer>(method: string, path: string, body?: object, attempt = 1): Promise<Answer> {
+    const methodAndPath = `${method} ${path.replace(/\?.*/, '')}`;
+    const signedIn = await this.#getOrRefreshCredentials();
     const { server, dispatcher, headers } = signedIn;
-    let answer: Dispatcher.ResponseData;
+    let response: Dispatcher.ResponseData;
     let text: string;
     try {
       const { origin, pathname, search } = new URL(server + path);
-      answer = await dispatcher.request({
+      response = await dispatcher.request({
         origin,
         path: pathname + search,
         method,
@@ -145,7 +145,7 @@ export class KubeClient {
         body: body === undefined ? null : JSON.stringify(body),
         signal: AbortSignal.timeout(TIMEOUT_MS),
       });
-      text = await answer.body.text();
+      text = await response.body.text();
     } catch (cause) {
       throw new ControllerError(
         'kubernetes.unreachable',
@@ -153,50 +153,50 @@ export class KubeClient {
         { retryable: true, cause },
       );
     }
-    if (answer.statusCode === 401 && attempt === 1) {
+    if (response.statusCode === 401 && attempt === 1) {
       // The kubeconfig or its token may have been renewed.
       signedIn.until = 0;
       this.#kubeconfig.invalidate();
-      return this.#call(method, path, body, attempt + 1);
+      return this.#sendRequest(method, path, body, attempt + 1);
     }
-    if (answer.statusCode === 429 && attempt < THROTTLED_ATTEMPTS) {
-      await sleep(Math.min(Number(answer.headers['retry-after']) || 1, LONGEST_WAIT_SECONDS) * 1000);
-      return this.#call(method, path, body, attempt + 1);
+    if (response.statusCode === 429 && attempt < THROTTLED_ATTEMPTS) {
+      await sleep(Math.min(Number(response.headers['retry-after']) || 1, LONGEST_WAIT_SECONDS) * 1000);
+      return this.#sendRequest(method, path, body, attempt + 1);
     }
     const pauseMs = BINDING_PAUSES_MS[attempt - 1];
     if (
-      answer.statusCode === 403 &&
+      response.statusCode === 403 &&
       pauseMs !== undefined &&
-      (await this.#bindRolesAfter(parseErrorMessage(text)))
+      (await this.#tryBindRolesAfterDenial(parseErrorMessage(text)))
     ) {
       await sleep(pauseMs);
-      return this.#call(method, path, body, attempt + 1);
+      return this.#sendRequest(method, path, body, attempt + 1);
     }
-    if (answer.statusCode >= 300)
-      throw new KubeApiError(requestText, answer.statusCode, parseErrorMessage(text));
+    if (response.statusCode >= 300)
+      throw new KubeApiError(methodAndPath, response.statusCode, parseErrorMessage(text));
     return JSON.parse(text) as Answer;
   }
 
   /** Returns true if RBAC denied a request in a namespace where the controller may bind its roles. */
-  async #bindRolesAfter(denial: string): Promise<boolean> {
+  async #tryBindRolesAfterDenial(denialMessage: string): Promise<boolean> {
     const [, namespace] =
-      /cannot \w+ resource "(?!rolebindings).* in the namespace "([^"]+)"/.exec(denial) ?? [];
+      /cannot \w+ resource "(?!rolebindings).* in the namespace "([^"]+)"/.exec(denialMessage) ?? [];
     return this.#roles.length > 0 && namespace !== undefined && bindRoles(this, this.#roles, namespace);
   }
 
-  async #signIn(): Promise<SignedIn> {
+  async #getOrRefreshCredentials(): Promise<SignedIn> {
     const lastSignIn = this.#signedIn;
     const cachedResult = await lastSignIn?.catch(() => undefined);
     if (cachedResult !== undefined && cachedResult.until > performance.now()) return cachedResult;
     if (lastSignIn === this.#signedIn) {
-      this.#signedIn = this.#startSignIn();
+      this.#signedIn = this.#loadCredentials();
       // Close the previous connections only after their running requests have finished or timed out.
       setTimeout(() => void closeDispatcher(cachedResult), TIMEOUT_MS).unref();
     }
     return this.#signedIn!;
   }
 
-  async #startSignIn(): Promise<SignedIn> {
+  async #loadCredentials(): Promise<SignedIn> {
     const config = this.#kubeconfig.current();
     const server = config.getCurrentCluster()?.server.replace(/\/$/, '');
     if (server === undefined)

@@ -20,7 +20,7 @@ export interface Node extends KubeObject {
 }
 
 /** Lists the nodes that the pod's selector and required affinity allow, whatever their state. */
-export async function listSelectedNodes(
+export async function listNodesMatchingPod(
   kube: KubeRequests,
   { nodeSelector, affinity }: PodSpec,
 ): Promise<Node[]> {
@@ -28,7 +28,8 @@ export async function listSelectedNodes(
   const { items } = await kube.list<Node>(NODES);
   return items.filter(
     (node) =>
-      matchesSelector(node.metadata.labels, { matchLabels: nodeSelector }) && matchesTerms(node, terms),
+      matchesSelector(node.metadata.labels, { matchLabels: nodeSelector }) &&
+      matchesNodeSelectorTerms(node, terms),
   );
 }
 
@@ -38,7 +39,7 @@ export async function isNodeLost(kube: KubeRequests, name: string): Promise<bool
   return node === undefined || !isReady(node);
 }
 
-export function acceptsPod(node: Node, pod: PodSpec): boolean {
+export function canNodeAcceptPod(node: Node, pod: PodSpec): boolean {
   return isReady(node) && node.spec?.unschedulable !== true && toleratesTaints(node, pod);
 }
 
@@ -53,7 +54,10 @@ export function toleratesTaints({ spec }: Node, { tolerations = [] }: PodSpec): 
 }
 
 /** Without terms, every node matches. */
-export function matchesTerms({ metadata }: Node, terms: readonly NodeSelectorTerm[] | undefined): boolean {
+export function matchesNodeSelectorTerms(
+  { metadata }: Node,
+  terms: readonly NodeSelectorTerm[] | undefined,
+): boolean {
   const matchesTerm = ({ matchExpressions, matchFields = [] }: NodeSelectorTerm): boolean =>
     matchesSelector(metadata.labels, { matchExpressions }) &&
     matchFields.every((each) => meetsRequirement(metadata.name, each));

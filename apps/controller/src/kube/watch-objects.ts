@@ -25,13 +25,13 @@ export function watchObjects<Item extends KubeObject>(
   { onChange, onError }: WatchOptions,
 ): WatchedObjects<Item> {
   const stop = new AbortController();
-  let isListed = false;
+  let hasInitialList = false;
   const listObjects = async (): Promise<{ items: Item[]; metadata: object }> => {
     const { items, metadata } = await kube.list<Item>(path);
     // Wait until the informer has stored the items, or the cache would briefly look empty. `onChange` is
     // called here because an empty list emits no events.
     setImmediate(() => {
-      isListed = true;
+      hasInitialList = true;
       onChange();
     });
     return { items: [...items], metadata };
@@ -64,7 +64,7 @@ export function watchObjects<Item extends KubeObject>(
   });
   void informer.start();
   return {
-    all: () => (isListed ? (informer.list() as unknown as readonly Item[]) : undefined),
+    all: () => (hasInitialList ? (informer.list() as unknown as readonly Item[]) : undefined),
     stop: async () => {
       stop.abort();
       await informer.stop();

@@ -212,7 +212,7 @@ export function buildNamespacePath(name: string): string {
   return `/api/v1/namespaces/${encodeURIComponent(name)}`;
 }
 
-export function buildVolumePath(name: string): string {
+export function buildPersistentVolumePath(name: string): string {
   return `/api/v1/persistentvolumes/${encodeURIComponent(name)}`;
 }
 

@@ -4,7 +4,7 @@ import { type KubeObject } from '../kube/kube-object.ts';
 import { buildNamespacedPath, type StatefulSet } from '../kube/workloads.ts';
 import { type Connection, type Pause } from '../resources/restore-run.ts';
 import { unsupportedFailure } from '../restore-failure.ts';
-import { findOwner, findWorkloads, type ProductSteps } from './product-steps.ts';
+import { findOwner, readWorkloadReplicas, type ProductSteps } from './product-steps.ts';
 
 const API = '/apis/hypershift.openshift.io/v1beta1';
 const API_SERVERS = ['kube-apiserver', 'openshift-apiserver', 'openshift-oauth-apiserver'];
@@ -44,16 +44,16 @@ export async function planHyperShiftRestore(
     value: 'true',
     previous: spec?.pausedUntil,
   });
-  const location = locate(controlPlane);
+  const connection = locate(controlPlane);
   return {
     pauses: [
       buildPause('HostedCluster', clusterPath, await kube.get<Pausable>(clusterPath)),
       buildPause('HostedControlPlane', controlPlanePath, controlPlane),
     ],
-    clients: await findWorkloads(
+    clients: await readWorkloadReplicas(
       kube,
       API_SERVERS.map((each) => ({ kind: 'Deployment', namespace, name: each })),
     ),
-    credentials: typeof location === 'string' ? undefined : { tls: location.tls },
+    credentials: typeof connection === 'string' ? undefined : { tls: connection.tls },
   };
 }

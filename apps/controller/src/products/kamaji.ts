@@ -5,7 +5,7 @@ import { type KubeObject } from '../kube/kube-object.ts';
 import { buildNamespacedPath, type StatefulSet } from '../kube/workloads.ts';
 import { type Connection, type RestoreSpec } from '../resources/restore-run.ts';
 import { notAllowedFailure, unsupportedFailure } from '../restore-failure.ts';
-import { findWorkloads, type ProductSteps } from './product-steps.ts';
+import { readWorkloadReplicas, type ProductSteps } from './product-steps.ts';
 
 const API = '/apis/kamaji.clastix.io/v1alpha1';
 const PAUSED = 'kamaji.clastix.io/paused';
@@ -42,10 +42,10 @@ export async function planDataStoreRestore(
   if (connection === undefined) return undefined;
   const { items } = await kube.list<TenantControlPlane>(`${API}/tenantcontrolplanes`);
   const tenants = items.filter((tenant) =>
-    listTenantStores(tenant).some((name) => connectionByDataStore.has(name)),
+    listTenantDataStoreNames(tenant).some((name) => connectionByDataStore.has(name)),
   );
   return {
-    ...(await planStop(kube, tenants, [...connectionByDataStore.keys()])),
+    ...(await planTenantShutdown(kube, tenants, [...connectionByDataStore.keys()])),
     tenants,
     credentials: { tls: connection.tls },
   };
@@ -67,14 +67,14 @@ export async function planKamajiTenantRestore(
   const tenant = await kube.find<TenantControlPlane>(
     buildNamespacedPath(API, 'tenantcontrolplanes', namespace, name),
   );
-  const localDataStores = new Map<string, readonly string[]>();
-  for (const tenantStore of tenant === undefined ? [] : listTenantStores(tenant)) {
+  const endpointsByDataStore = new Map<string, readonly string[]>();
+  for (const tenantStore of tenant === undefined ? [] : listTenantDataStoreNames(tenant)) {
     const dataStore = await kube.find<KubeObject>(`${API}/datastores/${encodeURIComponent(tenantStore)}`);
     const location = dataStore && locate(dataStore);
     if (typeof location === 'object' && location.namespace === runNamespace)
-      localDataStores.set(tenantStore, location.endpoints);
+      endpointsByDataStore.set(tenantStore, location.endpoints);
   }
-  if (tenant === undefined || localDataStores.size === 0) {
+  if (tenant === undefined || endpointsByDataStore.size === 0) {
     throw notAllowedFailure(
       `There is no TenantControlPlane ${namespace}/${name} whose etcd DataStore has its Secrets in this namespace. Create the RestoreRun in the namespace of the DataStore's BackupTarget.`,
     );
@@ -83,7 +83,7 @@ export async function planKamajiTenantRestore(
     throw unsupportedFailure(
       `Kamaji has not set up the storage of ${namespace}/${name} yet. Wait until it is ready.`,
     );
-  const restoredDataStores = [...localDataStores].flatMap(([each, endpoints]) =>
+  const restoredDataStores = [...endpointsByDataStore].flatMap(([each, endpoints]) =>
     endpoints.some(isTargetEndpoint) ? [each] : [],
   );
   if (restoredDataStores.length === 0) {
@@ -91,11 +91,14 @@ export async function planKamajiTenantRestore(
       "The BackupTarget has none of the endpoints of the tenant's DataStore. Name the DataStore's BackupTarget in into.target.",
     );
   }
-  await requireOwnPrefix(kube, tenant, restoredDataStores);
-  return { ...(await planStop(kube, [tenant], restoredDataStores)), prefix: formatPrefix(tenant) };
+  await requireNoOtherTenantInPrefix(kube, tenant, restoredDataStores);
+  return {
+    ...(await planTenantShutdown(kube, [tenant], restoredDataStores)),
+    prefix: getTenantKeyPrefix(tenant),
+  };
 }
 
-function listTenantStores({ spec, status }: TenantControlPlane): string[] {
+function listTenantDataStoreNames({ spec, status }: TenantControlPlane): string[] {
   const names = [
     status?.storage?.dataStoreName,
     ...(spec?.dataStoreOverrides ?? []).map(({ dataStore }) => dataStore),
@@ -103,31 +106,31 @@ function listTenantStores({ spec, status }: TenantControlPlane): string[] {
   return [...new Set(names.filter((name) => name !== undefined))];
 }
 
-function formatPrefix({ status }: TenantControlPlane): string {
+function getTenantKeyPrefix({ status }: TenantControlPlane): string {
   return `/${status?.storage?.setup?.schema ?? ''}/`;
 }
 
 /** Tenants can choose their schema, so one tenant's prefix may contain the keys of another, which keeps running. */
-async function requireOwnPrefix(
+async function requireNoOtherTenantInPrefix(
   kube: KubeRequests,
   tenant: TenantControlPlane,
   restored: readonly string[],
 ): Promise<void> {
   const { items } = await kube.list<TenantControlPlane>(`${API}/tenantcontrolplanes`);
-  const neighbour = items.find(
+  const overlappingTenant = items.find(
     (otherTenant) =>
       otherTenant.metadata.uid !== tenant.metadata.uid &&
-      listTenantStores(otherTenant).some((name) => restored.includes(name)) &&
-      formatPrefix(otherTenant).startsWith(formatPrefix(tenant)),
+      listTenantDataStoreNames(otherTenant).some((name) => restored.includes(name)) &&
+      getTenantKeyPrefix(otherTenant).startsWith(getTenantKeyPrefix(tenant)),
   )?.metadata;
-  if (neighbour === undefined) return;
+  if (overlappingTenant === undefined) return;
   throw unsupportedFailure(
-    `The keys of ${neighbour.namespace!}/${neighbour.name} are also below ${formatPrefix(tenant)}, and would be replaced. To restore both tenants, pause and stop them yourself, and use into.prefix.`,
+    `The keys of ${overlappingTenant.namespace!}/${overlappingTenant.name} are also below ${getTenantKeyPrefix(tenant)}, and would be replaced. To restore both tenants, pause and stop them yourself, and use into.prefix.`,
   );
 }
 
 /** A tenant's API server and controllers run in one Deployment of the same name. @param restored the DataStores that are restored */
-async function planStop(
+async function planTenantShutdown(
   kube: KubeRequests,
   tenants: readonly TenantControlPlane[],
   restored: readonly string[],
@@ -136,7 +139,7 @@ async function planStop(
   return {
     warnings: tenants.flatMap((tenant) => {
       const { namespace = '', name } = tenant.metadata;
-      return listTenantStores(tenant)
+      return listTenantDataStoreNames(tenant)
         .filter((each) => !restored.includes(each))
         .map(
           (each) =>
@@ -150,7 +153,7 @@ async function planStop(
       value: 'true',
       previous: annotations?.[PAUSED],
     })),
-    clients: await findWorkloads(
+    clients: await readWorkloadReplicas(
       kube,
       names.map((each) => ({ kind: 'Deployment', ...each })),
     ),

@@ -29,7 +29,7 @@ export function isOwnedBy(object: KubeObject, group: string): boolean {
 }
 
 /** Reads the current replicas of those workloads that exist. */
-export async function findWorkloads(
+export async function readWorkloadReplicas(
   kube: KubeRequests,
   requestedWorkloads: readonly Omit<Scalable, 'replicas'>[],
 ): Promise<Scalable[]> {

@@ -32,12 +32,12 @@ const LONGEST_MESSAGE = 32_000;
  */
 export function withTransitionTimes(
   { metadata }: KubeObject,
-  before: readonly Condition[] = [],
-  now: readonly NewCondition[],
+  previousConditions: readonly Condition[] = [],
+  newConditions: readonly NewCondition[],
   time = new Date(),
 ): Condition[] {
-  return now.map((condition) => {
-    const previousCondition = before.find(({ type }) => type === condition.type);
+  return newConditions.map((condition) => {
+    const previousCondition = previousConditions.find(({ type }) => type === condition.type);
     return {
       ...condition,
       message: condition.message.slice(0, LONGEST_MESSAGE),

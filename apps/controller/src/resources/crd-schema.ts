@@ -2,17 +2,20 @@
 import { GROUP, VERSION } from './api-group.ts';
 import { type Schema } from './target-schema.ts';
 
-export const text = (description?: string): Schema => ({
+export const stringSchema = (description?: string): Schema => ({
   type: 'string',
   ...(description === undefined ? {} : { description }),
 });
-export const time = (description?: string): Schema => ({ ...text(description), format: 'date-time' });
+export const dateTimeSchema = (description?: string): Schema => ({
+  ...stringSchema(description),
+  format: 'date-time',
+});
 export const integer = (description?: string): Schema => ({
-  ...text(description),
+  ...stringSchema(description),
   type: 'integer',
   format: 'int64',
 });
-export const object = (properties: Record<string, Schema>, extraKeywords: object = {}): Schema => ({
+export const objectSchema = (properties: Record<string, Schema>, extraKeywords: object = {}): Schema => ({
   type: 'object',
   properties,
   ...extraKeywords,
@@ -22,13 +25,13 @@ export const CONDITIONS: Schema = {
   type: 'array',
   'x-kubernetes-list-type': 'map',
   'x-kubernetes-list-map-keys': ['type'],
-  items: object(
+  items: objectSchema(
     {
-      type: text(),
-      status: { ...text(), enum: ['True', 'False', 'Unknown'] },
-      reason: text(),
-      message: text(),
-      lastTransitionTime: time(),
+      type: stringSchema(),
+      status: { ...stringSchema(), enum: ['True', 'False', 'Unknown'] },
+      reason: stringSchema(),
+      message: stringSchema(),
+      lastTransitionTime: dateTimeSchema(),
       observedGeneration: integer(),
     },
     { required: ['type', 'status', 'reason', 'message', 'lastTransitionTime'] },
@@ -64,7 +67,10 @@ export function buildCrd(
           subresources: { status: {} },
           additionalPrinterColumns: columns,
           schema: {
-            openAPIV3Schema: object({ spec, status: { ...status, default: {} } }, { required: ['spec'] }),
+            openAPIV3Schema: objectSchema(
+              { spec, status: { ...status, default: {} } },
+              { required: ['spec'] },
+            ),
           },
         },
       ],

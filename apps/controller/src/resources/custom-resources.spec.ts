@@ -2,7 +2,7 @@ import { clusterDefinitionSchema } from '@etcd-kloset/platform';
 import { parseAllDocuments } from 'yaml';
 import { readCrdFile } from '../../custom-resources.ts';
 import { buildCustomResources } from './custom-resources.ts';
-import { restoreRunResources } from './restore-run-crd.ts';
+import { buildRestoreRunManifests } from './restore-run-crd.ts';
 
 interface Definition {
   readonly spec: {
@@ -15,7 +15,7 @@ interface Definition {
 describe('the CustomResourceDefinitions', () => {
   it.each([
     ['custom-resources.yaml', buildCustomResources],
-    ['restore-run.yaml', restoreRunResources],
+    ['restore-run.yaml', buildRestoreRunManifests],
   ] as const)(
     'are up to date in %s (regenerate with: npx node apps/controller/custom-resources.ts)',
     (file, build) => {

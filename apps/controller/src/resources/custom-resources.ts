@@ -4,10 +4,10 @@ import {
   buildPrinterColumn,
   CONDITIONS,
   integer,
-  object,
+  objectSchema,
   OBSERVED_GENERATION,
-  text,
-  time,
+  stringSchema,
+  dateTimeSchema,
 } from './crd-schema.ts';
 import { toStructuralSchema, withDescriptions } from './structural-schema.ts';
 import { DEFINITION, type Schema, getDefaultSecretKey, withSecretReferences } from './target-schema.ts';
@@ -18,9 +18,9 @@ import { DEFINITION, type Schema, getDefaultSecretKey, withSecretReferences } fr
  */
 export function buildCustomResources(): object[] {
   return [
-    buildCrd('BackupTarget', 'backuptargets', buildTargetSpec(), TARGET_STATUS, [
+    buildCrd('BackupTarget', 'backuptargets', buildTargetSpecSchema(), TARGET_STATUS, [
       buildPrinterColumn('Store', 'string', '.spec.store'),
-      buildPrinterColumn('Ready', 'string', buildConditionPath('Ready', 'status')),
+      buildPrinterColumn('Ready', 'string', buildConditionJsonPath('Ready', 'status')),
       // wording: released
       buildPrinterColumn('Objective', 'string', '.status.objective'),
       // wording: released
@@ -28,7 +28,7 @@ export function buildCustomResources(): object[] {
       buildPrinterColumn('Revision', 'integer', '.status.newestProven.revision'),
       buildPrinterColumn('Drill', 'string', '.status.drill.result'),
       buildPrinterColumn('Drilled', 'date', '.status.drill.time'),
-      { ...buildPrinterColumn('Message', 'string', buildConditionPath('Ready', 'message')), priority: 1 },
+      { ...buildPrinterColumn('Message', 'string', buildConditionJsonPath('Ready', 'message')), priority: 1 },
     ]),
     buildCrd('BackupRun', 'backupruns', RUN_SPEC, RUN_STATUS, [
       buildPrinterColumn('Target', 'string', '.spec.target'),
@@ -42,29 +42,34 @@ export function buildCustomResources(): object[] {
   ];
 }
 
-const SNAPSHOT = object({ snapshot: text(), time: time(), revision: integer(), proof: text() });
+const SNAPSHOT = objectSchema({
+  snapshot: stringSchema(),
+  time: dateTimeSchema(),
+  revision: integer(),
+  proof: stringSchema(),
+});
 
-const TARGET_STATUS = object({
+const TARGET_STATUS = objectSchema({
   observedGeneration: OBSERVED_GENERATION,
-  firstBackup: object(
-    { snapshot: text(), targetUid: text() },
+  firstBackup: objectSchema(
+    { snapshot: stringSchema(), targetUid: stringSchema() },
     {
       description:
         'The first verified snapshot that was taken for this resource. `Protected` is False until there is one.',
     },
   ),
-  cluster: text('The name of the cluster in the etcd-kloset API.'),
-  objective: text('Whether the RPO (`objectiveSeconds`) is met: none, met, missed or unknown.'),
+  cluster: stringSchema('The name of the cluster in the etcd-kloset API.'),
+  objective: stringSchema('Whether the RPO (`objectiveSeconds`) is met: none, met, missed or unknown.'),
   newest: SNAPSHOT,
   newestProven: SNAPSHOT,
-  nextRun: time('The time of the next scheduled backup.'),
-  drill: object({ snapshot: text(), time: time(), result: text() }),
-  followed: text('The state of continuous backup, if `followSeconds` is set: UpToDate or Late.'),
+  nextRun: dateTimeSchema('The time of the next scheduled backup.'),
+  drill: objectSchema({ snapshot: stringSchema(), time: dateTimeSchema(), result: stringSchema() }),
+  followed: stringSchema('The state of continuous backup, if `followSeconds` is set: UpToDate or Late.'),
   conditions: CONDITIONS,
 });
 
 const SECRET_NAME: Schema = {
-  ...text('The name of a Secret in the same namespace.'),
+  ...stringSchema('The name of a Secret in the same namespace.'),
   pattern: '^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$',
   maxLength: 253,
 };
@@ -74,7 +79,7 @@ const ATTACH: Schema = {
   description:
     'Secrets to attach to each backup because a restore needs them, such as CA keys and encryption keys.',
   maxItems: 50,
-  items: object(
+  items: objectSchema(
     {
       secretName: SECRET_NAME,
       optional: { type: 'boolean', description: 'Continue to back up if this Secret does not exist.' },
@@ -83,20 +88,23 @@ const ATTACH: Schema = {
   ),
 };
 
-export function buildTargetSpec(): Schema {
+export function buildTargetSpecSchema(): Schema {
   const spec = withSecretReferences(
     toStructuralSchema(withDescriptions(DEFINITION, getConfiguredClusterSchema())),
     (field) =>
-      object(
+      objectSchema(
         {
           secretName: SECRET_NAME,
-          key: { ...text('The key of the entry in the Secret.'), default: getDefaultSecretKey(field) },
+          key: {
+            ...stringSchema('The key of the entry in the Secret.'),
+            default: getDefaultSecretKey(field),
+          },
         },
         { required: ['secretName'] },
       ),
   );
   const retention = {
-    ...text(
+    ...stringSchema(
       'The name of a retention policy that controller.rules allows for this namespace. Default: the retention of the store.',
     ),
     maxLength: 63,
@@ -109,11 +117,15 @@ export function buildTargetSpec(): Schema {
   return { ...spec, properties: { ...spec.properties, retention, attach: ATTACH, suspend } };
 }
 
-const RUN_SPEC = object(
+const RUN_SPEC = objectSchema(
   {
-    target: { ...text('The name of a BackupTarget in the same namespace.'), minLength: 1, maxLength: 253 },
+    target: {
+      ...stringSchema('The name of a BackupTarget in the same namespace.'),
+      minLength: 1,
+      maxLength: 253,
+    },
     type: {
-      ...text('Backup takes a snapshot. Drill runs a test restore of the newest snapshot.'),
+      ...stringSchema('Backup takes a snapshot. Drill runs a test restore of the newest snapshot.'),
       enum: ['Backup', 'Drill'],
       default: 'Backup',
     },
@@ -128,7 +140,9 @@ const RUN_SPEC = object(
       description: 'Acknowledges the mass deletions that are open when the run starts.',
     },
     acceptRetention: {
-      ...text('The ID of a snapshot. Accepts it and the earlier ones, so that stopped retention resumes.'),
+      ...stringSchema(
+        'The ID of a snapshot. Accepts it and the earlier ones, so that stopped retention resumes.',
+      ),
       minLength: 1,
       maxLength: 64,
     },
@@ -147,30 +161,30 @@ const RUN_SPEC = object(
   },
 );
 
-const RUN_STATUS = object({
+const RUN_STATUS = objectSchema({
   observedGeneration: OBSERVED_GENERATION,
-  phase: { ...text('Pending, Running, Complete or Failed.'), default: 'Pending' },
-  job: text('The ID of the backup job in the etcd-kloset API.'),
+  phase: { ...stringSchema('Pending, Running, Complete or Failed.'), default: 'Pending' },
+  job: stringSchema('The ID of the backup job in the etcd-kloset API.'),
   asked: integer('How many times the controller has requested a backup for this run.'),
   isOlder: {
     type: 'boolean',
     description:
       'True if the job was already running when this run requested it. The controller requests another backup when it ends.',
   },
-  startedAt: time(),
-  finishedAt: time(),
-  snapshot: text(),
+  startedAt: dateTimeSchema(),
+  finishedAt: dateTimeSchema(),
+  snapshot: stringSchema(),
   revision: integer(),
-  proof: text(),
+  proof: stringSchema(),
   recoverySeconds: {
     type: 'number',
     description: 'For a drill, the seconds until the restored etcd served requests.',
   },
-  error: object({ code: text(), message: text(), advice: text() }),
+  error: objectSchema({ code: stringSchema(), message: stringSchema(), advice: stringSchema() }),
   conditions: CONDITIONS,
 });
 
-function buildConditionPath(type: string, field: string): string {
+function buildConditionJsonPath(type: string, field: string): string {
   return `.status.conditions[?(@.type=="${type}")].${field}`;
 }
 

@@ -4,19 +4,19 @@ import {
   buildPrinterColumn,
   CONDITIONS,
   integer,
-  object,
+  objectSchema,
   OBSERVED_GENERATION,
-  text,
-  time,
+  stringSchema,
+  dateTimeSchema,
 } from './crd-schema.ts';
-import { buildTargetSpec } from './custom-resources.ts';
+import { buildTargetSpecSchema } from './custom-resources.ts';
 import { ADMISSION_POLICY, APPROVED_BY, APPROVED_PLAN } from './restore-run.ts';
 import { type Schema } from './target-schema.ts';
 
 /** Builds the CRD of RestoreRun, and the admission policy without which the controller executes none. */
-export function restoreRunResources(): object[] {
+export function buildRestoreRunManifests(): object[] {
   return [
-    buildCrd('RestoreRun', 'restoreruns', restoreSpec(), STATUS, [
+    buildCrd('RestoreRun', 'restoreruns', buildRestoreSpecSchema(), STATUS, [
       buildPrinterColumn('From', 'string', '.spec.from.cluster'),
       buildPrinterColumn('Phase', 'string', '.status.phase'),
       buildPrinterColumn('Plan', 'string', '.status.plan.id'),
@@ -29,41 +29,43 @@ export function restoreRunResources(): object[] {
 }
 
 const objectNameSchema = (description: string): Schema => ({
-  ...text(description),
+  ...stringSchema(description),
   pattern: '^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$',
   maxLength: 253,
 });
-const listSchema = (items: Schema, description: string): Schema => ({ type: 'array', description, items });
-const openObjectSchema = (description: string, properties: Record<string, Schema> = {}): Schema =>
-  object(properties, { description, 'x-kubernetes-preserve-unknown-fields': true });
+const arraySchema = (items: Schema, description: string): Schema => ({ type: 'array', description, items });
+const freeFormObjectSchema = (description: string, properties: Record<string, Schema> = {}): Schema =>
+  objectSchema(properties, { description, 'x-kubernetes-preserve-unknown-fields': true });
 const buildValidationRules = (...entries: readonly (readonly [rule: string, message: string])[]): object => ({
   'x-kubernetes-validations': entries.map(([rule, message]) => ({ rule, message })),
 });
 
-function restoreSpec(): Schema {
-  const { tls, auth } = buildTargetSpec().properties!;
-  const sourceSchema = object(
+function buildRestoreSpecSchema(): Schema {
+  const { tls, auth } = buildTargetSpecSchema().properties!;
+  const sourceSchema = objectSchema(
     {
       cluster: {
-        ...text(
+        ...stringSchema(
           'The name of the cluster in the store: NAMESPACE.NAME of its BackupTarget, which need not exist.',
         ),
         minLength: 1,
         maxLength: 253,
       },
       store: {
-        ...text('The store to read. Default: the one that has the cluster.'),
+        ...stringSchema('The store to read. Default: the one that has the cluster.'),
         minLength: 1,
         maxLength: 40,
       },
       snapshot: {
-        ...text('A snapshot id, or `latest`.'),
+        ...stringSchema('A snapshot id, or `latest`.'),
         default: 'latest',
         pattern: '^[a-z0-9-]+$',
         maxLength: 64,
       },
       time: {
-        ...text('Restores the state at this time, such as `2026-11-24T14:05:00Z`, `10m ago` or `now`.'),
+        ...stringSchema(
+          'Restores the state at this time, such as `2026-11-24T14:05:00Z`, `10m ago` or `now`.',
+        ),
         minLength: 1,
         maxLength: 100,
       },
@@ -81,22 +83,22 @@ function restoreSpec(): Schema {
       ]),
     },
   );
-  const client = object(
+  const clientSchema = objectSchema(
     {
-      kind: { ...text(), enum: ['Deployment', 'StatefulSet'], default: 'Deployment' },
+      kind: { ...stringSchema(), enum: ['Deployment', 'StatefulSet'], default: 'Deployment' },
       name: objectNameSchema('Its name.'),
     },
     { required: ['name'] },
   );
-  const destinationSchema = object(
+  const destinationSchema = objectSchema(
     {
       statefulSet: objectNameSchema('Replaces the volumes of this etcd StatefulSet.'),
       prefix: {
-        ...text('Replaces the keys with this prefix in a shared etcd. It must end with a slash.'),
+        ...stringSchema('Replaces the keys with this prefix in a shared etcd. It must end with a slash.'),
         pattern: '^.+/$',
         maxLength: 1000,
       },
-      tenantControlPlane: object(
+      tenantControlPlane: objectSchema(
         { namespace: objectNameSchema('Its namespace.'), name: objectNameSchema('Its name.') },
         { description: 'Replaces the keys of this Kamaji tenant.', required: ['namespace', 'name'] },
       ),
@@ -106,25 +108,27 @@ function restoreSpec(): Schema {
       tls: { ...tls, description: 'Certificates for the destination, instead of those of the BackupTarget.' },
       auth: { ...auth, description: 'A user for the destination, instead of that of the BackupTarget.' },
       clients: {
-        ...listSchema(
-          client,
+        ...arraySchema(
+          clientSchema,
           'The workloads of this namespace to stop during the restore. Default for a StatefulSet: those that name its endpoints.',
         ),
         maxItems: 100,
       },
       users: {
-        ...text(
+        ...stringSchema(
           "etcd's users, roles, passwords and authentication setting. Current (the default) keeps those of the destination, Snapshot restores those of the base snapshot, and None removes all and turns authentication off.",
         ),
         enum: ['Current', 'Snapshot', 'None'],
       },
       dataDir: {
-        ...text('The --data-dir of etcd, if the pod template does not show it. `$(POD_NAME)` is replaced.'),
+        ...stringSchema(
+          'The --data-dir of etcd, if the pod template does not show it. `$(POD_NAME)` is replaced.',
+        ),
         pattern: '^/',
         maxLength: 1000,
       },
       peerUrl: {
-        ...text(
+        ...stringSchema(
           'The --initial-advertise-peer-urls of etcd, if the pod template does not show it. `$(POD_NAME)` is replaced.',
         ),
         pattern: '^https?://[^/, ]+:[0-9]+$',
@@ -146,14 +150,14 @@ function restoreSpec(): Schema {
       ],
     ),
   );
-  const stepTimeoutSeconds = {
+  const stepTimeoutSchema = {
     ...integer('A step that takes longer fails, and the restore is rolled back.'),
     minimum: 30,
     maximum: 86_400,
     default: 900,
   };
-  return object(
-    { from: sourceSchema, into: destinationSchema, stepTimeoutSeconds },
+  return objectSchema(
+    { from: sourceSchema, into: destinationSchema, stepTimeoutSeconds: stepTimeoutSchema },
     {
       required: ['from', 'into'],
       ...buildValidationRules(['self == oldSelf', 'is immutable: create a new RestoreRun']),
@@ -161,38 +165,47 @@ function restoreSpec(): Schema {
   );
 }
 
-const STATUS = object({
+const STATUS = objectSchema({
   observedGeneration: OBSERVED_GENERATION,
   phase: {
-    ...text('Pending, AwaitingApproval, Running, RollingBack, Complete or Failed.'),
+    ...stringSchema('Pending, AwaitingApproval, Running, RollingBack, Complete or Failed.'),
     default: 'Pending',
   },
-  message: text('What the run waits for, or how it ended.'),
-  plan: openObjectSchema('What the restore will do.', {
-    id: text('The value for the approval.'),
-    summary: text('The plan as text, or why the run was refused.'),
+  message: stringSchema('What the run waits for, or how it ended.'),
+  plan: freeFormObjectSchema('What the restore will do.', {
+    id: stringSchema('The value for the approval.'),
+    summary: stringSchema('The plan as text, or why the run was refused.'),
   }),
-  approval: object({ plan: text(), by: text('The Kubernetes user who approved the plan.'), at: time() }),
-  steps: listSchema(
-    object({ name: text(), startedAt: time(), finishedAt: time(), message: text() }),
+  approval: objectSchema({
+    plan: stringSchema(),
+    by: stringSchema('The Kubernetes user who approved the plan.'),
+    at: dateTimeSchema(),
+  }),
+  steps: arraySchema(
+    objectSchema({
+      name: stringSchema(),
+      startedAt: dateTimeSchema(),
+      finishedAt: dateTimeSchema(),
+      message: stringSchema(),
+    }),
     'The step that failed, if any, and last the current step. The events list all steps.',
   ),
-  volumes: listSchema(
-    openObjectSchema('The old and the restored PersistentVolume of a member.'),
+  volumes: arraySchema(
+    freeFormObjectSchema('The old and the restored PersistentVolume of a member.'),
     'The volumes that are swapped.',
   ),
-  releasedVolumes: listSchema(
-    text(),
+  releasedVolumes: arraySchema(
+    stringSchema(),
     'The PersistentVolumes that have no claim at the end. They stay on Retain.',
   ),
-  safetyBackup: openObjectSchema(
+  safetyBackup: freeFormObjectSchema(
     'The backup from after the clients were stopped. Restoring it reverses the run.',
   ),
-  state: text("The controller's own record of an active run."),
-  outcome: text('Which data the destination has: Restored, RolledBack, Unchanged or Abandoned.'),
+  state: stringSchema("The controller's own record of an active run."),
+  outcome: stringSchema('Which data the destination has: Restored, RolledBack, Unchanged or Abandoned.'),
   downtimeSeconds: integer('The time from stopping the clients until they were ready again.'),
-  finishedAt: time(),
-  error: object({ code: text(), message: text() }),
+  finishedAt: dateTimeSchema(),
+  error: objectSchema({ code: stringSchema(), message: stringSchema() }),
   conditions: CONDITIONS,
 });
 
@@ -200,7 +213,7 @@ function buildAdmissionPolicy(): object[] {
   const header = { apiVersion: 'admissionregistration.k8s.io/v1', metadata: { name: ADMISSION_POLICY } };
   const buildAnnotationExpression = (from: string, key: string): string =>
     `${from}.metadata.?annotations[?'${key}'].orValue('')`;
-  const hasChanged = (key: string): string =>
+  const buildHasChangedExpression = (key: string): string =>
     `${buildAnnotationExpression('object', key)} != (oldObject == null ? '' : ${buildAnnotationExpression('oldObject', key)})`;
   const resourceRules = [
     {
@@ -214,7 +227,7 @@ function buildAdmissionPolicy(): object[] {
     { name: 'approver', expression: buildAnnotationExpression('object', APPROVED_BY) },
     {
       name: 'isApproval',
-      expression: `(${hasChanged(APPROVED_PLAN)} || ${hasChanged(APPROVED_BY)}) && ${buildAnnotationExpression('object', APPROVED_PLAN)} + variables.approver != ''`,
+      expression: `(${buildHasChangedExpression(APPROVED_PLAN)} || ${buildHasChangedExpression(APPROVED_BY)}) && ${buildAnnotationExpression('object', APPROVED_PLAN)} + variables.approver != ''`,
     },
   ];
   const validations = [

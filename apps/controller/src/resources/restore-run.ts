@@ -164,7 +164,7 @@ export interface StepRecord {
 
 export type BackupRecord = Omit<RunStatus, 'conditions'> & { readonly pinnedUntil?: string };
 
-/** The status as the controller uses it. `publishStatus` decides what Kubernetes shows. */
+/** The status as the controller uses it. `toPublishedStatus` decides what Kubernetes shows. */
 export interface RestoreStatus {
   readonly observedGeneration?: number | undefined;
   readonly phase: 'Pending' | 'AwaitingApproval' | 'Running' | 'RollingBack' | 'Complete' | 'Failed';

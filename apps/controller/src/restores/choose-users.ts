@@ -7,12 +7,12 @@ const CHOICES = { Current: 'current', Snapshot: 'snapshot', None: 'none' } as co
 export const TURN_OFF_ADVICE = 'To restore without authentication, set into.users to None.';
 
 /** Returns `into.users` as the API and the Jobs name it. */
-export function chooseUsers({ spec }: RestoreRun): (typeof CHOICES)[keyof typeof CHOICES] {
+export function getUsersMode({ spec }: RestoreRun): (typeof CHOICES)[keyof typeof CHOICES] {
   return CHOICES[spec.into.users ?? 'Current'];
 }
 
 /** @throws RestoreFailure if the API refuses the run's choice of users, or is too old to compare them */
-export function requireAcceptedUsers({
+export function requireUsersModeAccepted({
   authentication,
 }: RestorePlanView): NonNullable<RestorePlanView['authentication']> {
   if (authentication !== undefined && authentication.refusal === undefined) return authentication;

@@ -1,7 +1,7 @@
 import { type JobView } from '../api/kloset-api.ts';
-import { buildObjectPath, type Pod, buildVolumePath } from '../kube/workloads.ts';
+import { buildObjectPath, type Pod, buildPersistentVolumePath } from '../kube/workloads.ts';
 import { type RestoreRun } from '../resources/restore-run.ts';
-import { expandStatus } from './published-status.ts';
+import { withDecompressedState } from './published-status.ts';
 import { addSecret, ETCD, NAMESPACE, setNode, TARGET } from './spec-support/control-planes.ts';
 import { expectOutcome } from './spec-support/expect-outcome.ts';
 import { currentStep, ManagementCluster, runPath } from './spec-support/management-cluster.ts';
@@ -96,7 +96,7 @@ describe('new volumes that share a zone', () => {
     const cluster = new ManagementCluster('StatefulSet');
     const place = (volume: string, zone: string): unknown => {
       const matchExpressions = [{ key: 'topology.kubernetes.io/zone', operator: 'In', values: [zone] }];
-      return cluster.kube.apply(buildVolumePath(volume), {
+      return cluster.kube.apply(buildPersistentVolumePath(volume), {
         spec: { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } },
       });
     };
@@ -284,7 +284,9 @@ describe('the status of a run', () => {
     const cluster = new ManagementCluster('HyperShift');
     await cluster.startRun();
     await cluster.drive({ until: isIn('SwapVolumes') });
-    const { plan, steps, ...status } = expandStatus(cluster.kube.read<RestoreRun>(runPath())!).status!;
+    const { plan, steps, ...status } = withDecompressedState(
+      cluster.kube.read<RestoreRun>(runPath())!,
+    ).status!;
     const known = steps!.filter(
       ({ name }) => !['ReadUsers', 'CheckZones', 'PauseBackups', 'BackUp'].includes(name),
     );

@@ -4,7 +4,7 @@ import {
   type Claim,
   buildObjectPath,
   type Volume,
-  buildVolumePath,
+  buildPersistentVolumePath,
   type Workload,
 } from '../kube/workloads.ts';
 import { type RestoreRun } from '../resources/restore-run.ts';
@@ -220,7 +220,7 @@ describe('a failed RestoreRun', () => {
   it('never takes a volume that another namespace has claimed in the meantime', async () => {
     const cluster = await approveRun();
     await cluster.drive({ until: isIn('SwapVolumes') });
-    const path = buildVolumePath(cluster.run.status!.volumes![1]!.restored.name);
+    const path = buildPersistentVolumePath(cluster.run.status!.volumes![1]!.restored.name);
     const claimRef = { namespace: 'other', name: 'data', uid: 'other-claim' };
     cluster.kube.apply(path, { spec: { claimRef } });
     await cluster.drive({ until: isIn('KeepNewVolumes') });

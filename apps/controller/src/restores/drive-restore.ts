@@ -14,15 +14,15 @@ import {
   type RestoreStatus,
 } from '../resources/restore-run.ts';
 import { isAdmissionPolicyEnforced } from './admission-policy-check.ts';
-import { advanceRestore, beginStep } from './run-current-step.ts';
+import { runCurrentStep, beginStep } from './run-current-step.ts';
 import { NamespaceLock } from './namespace-lock.ts';
 import { planRestore } from './plan/plan-restore.ts';
 import { removeApprovalCommand } from './plan/format-plan.ts';
-import { expandStatus } from './published-status.ts';
+import { withDecompressedState } from './published-status.ts';
 import { type RestoreEnvironment } from './restore-environment.ts';
-import { classifyFailure } from '../restore-failure.ts';
+import { toPermanentFailure } from '../restore-failure.ts';
 import { saveStatus } from './save-status.ts';
-import { listSteps } from './step-order.ts';
+import { listCurrentPhaseSteps } from './step-order.ts';
 
 /** Deleting a run that has this finalizer rolls it back first. */
 const FINALIZER = `${GROUP}/finish-restore`;
@@ -48,7 +48,7 @@ export function needsWork(run: RestoreRun): boolean {
 }
 
 /** Whether a run cannot be planned or started, as opposed to waiting for its approval or for another run to finish. */
-export function isBlocked(run: RestoreRun): boolean {
+export function isUnableToPlanOrStart(run: RestoreRun): boolean {
   const message = run.status?.message;
   if (isRestoreFinished(run) || !needsWork(run)) return false;
   return message === undefined || message === NO_POLICY || message.startsWith(PLANNING_FAILED);
@@ -71,45 +71,47 @@ function findApprover({ metadata: { annotations = {} }, status }: RestoreRun): s
  *
  * @throws ControllerError; the caller calls it again later
  */
-export async function driveRestore(options: DriveOptions, knownRun: RestoreRun): Promise<void> {
+export async function reconcileRestoreRun(options: DriveOptions, knownRun: RestoreRun): Promise<void> {
   const { kube, signal } = options;
   const path = buildResourcePath('restoreruns', knownRun.metadata);
-  const rereadRun = async (): Promise<RestoreRun | undefined> => {
+  const rereadRunIfNeedsWork = async (): Promise<RestoreRun | undefined> => {
     const run = await kube.find<RestoreRun>(path);
     return run !== undefined && run.metadata.uid === knownRun.metadata.uid && needsWork(run)
-      ? expandStatus(run)
+      ? withDecompressedState(run)
       : undefined;
   };
   const lock = new NamespaceLock(kube, knownRun, options.identity);
-  let isPolicyChecked = false;
+  let isPolicyEnforced = false;
   /** Returns the status of a run that has to wait, or undefined if its plan may be executed. */
-  const prepareRun = async (run: RestoreRun): Promise<RestoreStatus | undefined> => {
-    isPolicyChecked ||= await isAdmissionPolicyEnforced(kube, run);
-    if (!isPolicyChecked) return withMessage(run, NO_POLICY);
+  const findWaitingStatus = async (run: RestoreRun): Promise<RestoreStatus | undefined> => {
+    isPolicyEnforced ||= await isAdmissionPolicyEnforced(kube, run);
+    if (!isPolicyEnforced) return buildStatusWithMessage(run, NO_POLICY);
     if (run.status?.plan !== undefined) return undefined;
     // A plan would mistake what the other run has stopped and paused for the normal state.
-    return (await lock.isAnotherRunActive()) ? withMessage(run, NOT_ITS_TURN) : publishPlan(options, run);
+    return (await lock.isAnotherRunActive())
+      ? buildStatusWithMessage(run, NOT_ITS_TURN)
+      : buildStatusWithNewPlan(options, run);
   };
   try {
-    for (let run; !signal.aborted && (run = await rereadRun()) !== undefined;) {
+    for (let run; !signal.aborted && (run = await rereadRunIfNeedsWork()) !== undefined;) {
       if (!isRestoreActive(run) && (isRestoreFinished(run) || run.metadata.deletionTimestamp !== undefined)) {
         await lock.release();
         await setFinalizer(kube, run, false);
         return;
       }
-      const waitingStatus = await prepareRun(run);
+      const waitingStatus = await findWaitingStatus(run);
       if (waitingStatus !== undefined) {
         await saveStatus(kube, run, waitingStatus);
         return;
       }
       const { heldUntil } = lock;
       if (!(await lock.acquire())) {
-        if (!isRestoreActive(run)) await saveStatus(kube, run, withMessage(run, NOT_ITS_TURN));
+        if (!isRestoreActive(run)) await saveStatus(kube, run, buildStatusWithMessage(run, NOT_ITS_TURN));
         return;
       }
       // Unless the Lease was held throughout, another controller may have advanced the run since it was read.
       if (Date.now() >= heldUntil) continue;
-      if (!(await startOrAdvanceRun(options, run, lock).catch(retryAfterConflict))) break;
+      if (!(await startOrAdvanceRun(options, run, lock).catch(ignoreConflict))) break;
     }
     await lock.release();
   } finally {
@@ -117,11 +119,11 @@ export async function driveRestore(options: DriveOptions, knownRun: RestoreRun):
   }
 }
 
-function withMessage({ status }: RestoreRun, message: string): RestoreStatus {
+function buildStatusWithMessage({ status }: RestoreRun, message: string): RestoreStatus {
   return { phase: 'Pending', ...status, message };
 }
 
-function retryAfterConflict(error: unknown): true {
+function ignoreConflict(error: unknown): true {
   if (hasKubeStatus(error, 409)) return true;
   throw error;
 }
@@ -133,7 +135,7 @@ async function startOrAdvanceRun(
   lock: NamespaceLock,
 ): Promise<boolean> {
   const { kube, log, pollMs, signal } = options;
-  const fields = {
+  const logFields = {
     restoreRun: `${run.metadata.namespace!}/${run.metadata.name}`,
     plan: run.status!.plan!.id,
   };
@@ -142,21 +144,21 @@ async function startOrAdvanceRun(
     return true;
   }
   if (!isRestoreActive(run)) {
-    const status = await acceptApproval(options, run);
+    const status = await replanAndStartIfApproved(options, run);
     // Planning may have outlasted the Lease.
     if (!(await lock.acquire())) return false;
     await saveStatus(kube, run, status);
     if (status.approval !== undefined)
-      log.info('A restore was approved.', { ...fields, approvedBy: status.approval.by });
+      log.info('A restore was approved.', { ...logFields, approvedBy: status.approval.by });
     return status.phase === 'Running' || status.phase === 'Failed';
   }
-  const { status, hasFailed = false } = await advanceRestore({ ...options, kube: lock.guardWrites() }, run);
+  const { status, hasFailed = false } = await runCurrentStep({ ...options, kube: lock.guardWrites() }, run);
   await saveStatus(kube, run, status);
   const step = status.steps![run.status!.steps!.length - 1]!;
-  if (step.finishedAt !== undefined) log.info('A step of a restore has ended.', { ...fields, step });
+  if (step.finishedAt !== undefined) log.info('A step of a restore has ended.', { ...logFields, step });
   if (status.finishedAt !== undefined)
     log.info('A restore has ended.', {
-      ...fields,
+      ...logFields,
       outcome: status.outcome,
       error: status.error?.message,
       safetyBackup: status.safetyBackup?.snapshot,
@@ -167,8 +169,8 @@ async function startOrAdvanceRun(
 }
 
 /** Plans again, because the plan may be days old. The run starts only if the plan is still the approved one. */
-async function acceptApproval(options: DriveOptions, run: RestoreRun): Promise<RestoreStatus> {
-  const status = await publishPlan(options, run);
+async function replanAndStartIfApproved(options: DriveOptions, run: RestoreRun): Promise<RestoreStatus> {
+  const status = await buildStatusWithNewPlan(options, run);
   const approver = findApprover({ ...run, status });
   if (approver === undefined || status.plan === run.status!.plan) return status;
   const now = new Date();
@@ -178,11 +180,11 @@ async function acceptApproval(options: DriveOptions, run: RestoreRun): Promise<R
     plan: { ...status.plan!, summary: removeApprovalCommand(status.plan!.summary) },
     approval: { plan: status.plan!.id, by: approver, at: now.toISOString() },
   } as const;
-  return beginStep(runningStatus, listSteps(runningStatus)[0]!, now);
+  return beginStep(runningStatus, listCurrentPhaseSteps(runningStatus)[0]!, now);
 }
 
 /** If planning fails, the returned status keeps the earlier plan object. */
-async function publishPlan(options: DriveOptions, run: RestoreRun): Promise<RestoreStatus> {
+async function buildStatusWithNewPlan(options: DriveOptions, run: RestoreRun): Promise<RestoreStatus> {
   const { status = { phase: 'Pending' } } = run;
   try {
     const plan = await planRestore(options, run);
@@ -193,7 +195,7 @@ async function publishPlan(options: DriveOptions, run: RestoreRun): Promise<Rest
       message: `${changeNotice}Read status.plan.summary, and approve the plan ${plan.id}.`,
     };
   } catch (caughtError) {
-    const error = classifyFailure(caughtError);
+    const error = toPermanentFailure(caughtError);
     if (error === undefined)
       return { ...status, message: `${PLANNING_FAILED}: ${describeError(caughtError)}` };
     return {

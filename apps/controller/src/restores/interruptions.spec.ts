@@ -5,7 +5,7 @@ import { ETCD, NAMESPACE } from './spec-support/control-planes.ts';
 import { expectOutcome } from './spec-support/expect-outcome.ts';
 import { Killed, ManagementCluster, runPath } from './spec-support/management-cluster.ts';
 import { type Interceptor } from './spec-support/memory-kube.ts';
-import { hasStarted } from './step-order.ts';
+import { hasStepStarted } from './step-order.ts';
 
 type Product = ConstructorParameters<typeof ManagementCluster>[0];
 type Prepare = (cluster: ManagementCluster) => void;
@@ -86,7 +86,7 @@ describe.each(['HyperShift', 'Kamaji'] as const)('a RestoreRun for %s', (product
       failLastJob,
       killAfter,
       (cluster, write) => expectOutcome(cluster, 'RolledBack', 'restore-run.job-failed', write),
-      ({ status }) => hasStarted(status!, 'VerifyCluster') || hasStarted(status!, 'WriteKeys'),
+      ({ status }) => hasStepStarted(status!, 'VerifyCluster') || hasStepStarted(status!, 'WriteKeys'),
     ));
 
   it('ends with the old or the restored data if it is deleted after any write', async () => {
@@ -145,7 +145,7 @@ describe.each(['HyperShift', 'Kamaji'] as const)('a RestoreRun for %s', (product
 
 describe('the swap of the volumes', () => {
   const isSwapping = (run: RestoreRun): boolean =>
-    hasStarted(run.status!, 'StopEtcd') && !hasStarted(run.status!, 'StartEtcd');
+    hasStepStarted(run.status!, 'StopEtcd') && !hasStepStarted(run.status!, 'StartEtcd');
 
   it('completes if another program scales etcd up after any write', () =>
     forEachWrite(

@@ -53,7 +53,7 @@ export function buildOwnedMetadata(
   return { name, labels: { [RUN_LABEL]: uid }, ownerReferences };
 }
 
-export function describeTicketSource({ config }: PlanContext): TicketSource {
+export function buildTicketSource({ config }: PlanContext): TicketSource {
   return {
     apiUrl: config.restores.apiUrl ?? config.apiUrl,
     ticketFile: `${SECRETS_MOUNT}/ticket`,
@@ -61,7 +61,7 @@ export function describeTicketSource({ config }: PlanContext): TicketSource {
   };
 }
 
-export function describeEtcdAccess({ plan }: PlanContext): EtcdAccess {
+export function buildEtcdAccess({ plan }: PlanContext): EtcdAccess {
   const spec = plan.destination.connection as TargetSpec;
   return toClusterDefinition(spec, ({ field }) => `${SECRETS_MOUNT}/${field}`) as unknown as EtcdAccess;
 }
@@ -148,10 +148,10 @@ function buildAffinity({ run, plan }: PlanContext, volume: JobDescription['volum
   const { nodeAffinity, podAntiAffinity } = plan.pod.affinity ?? {};
   const requiredNodeAffinity = nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
   // A node must match one term of each list, and all requirements of a term.
-  const nodeSelectorTerms = volume?.nodes?.flatMap((place) =>
+  const nodeSelectorTerms = volume?.nodes?.flatMap((volumeTerm) =>
     (requiredNodeAffinity?.nodeSelectorTerms ?? [{}]).map((term) => ({
-      matchExpressions: [...(place.matchExpressions ?? []), ...(term.matchExpressions ?? [])],
-      matchFields: [...(place.matchFields ?? []), ...(term.matchFields ?? [])],
+      matchExpressions: [...(volumeTerm.matchExpressions ?? []), ...(term.matchExpressions ?? [])],
+      matchFields: [...(volumeTerm.matchFields ?? []), ...(term.matchFields ?? [])],
     })),
   );
   const labelSelector = { matchLabels: { [RUN_LABEL]: run.metadata.uid } };

@@ -16,7 +16,7 @@ interface Lease extends KubeObject {
 }
 
 /** Whether a request failed because the namespace is being deleted. That also deletes the controller's RoleBindings there. */
-export async function isDeniedByTermination(
+export async function isCausedByNamespaceDeletion(
   kube: KubeRequests,
   namespace: string,
   error: unknown,
@@ -95,7 +95,7 @@ export class NamespaceLock {
         : this.#kube.replace(path, renewedLease));
     } catch (error) {
       if (hasKubeStatus(error, 409)) return false;
-      if (!(await isDeniedByTermination(this.#kube, this.#namespace, error))) throw error;
+      if (!(await isCausedByNamespaceDeletion(this.#kube, this.#namespace, error))) throw error;
       // The run must still resume its operator and drop its finalizer, or the namespace would never be deleted.
     }
     this.#heldUntil = now + DURATION_SECONDS * 1000;
@@ -117,7 +117,7 @@ export class NamespaceLock {
     try {
       return await this.#kube.find<Lease>(buildObjectPath('Lease', this.#namespace, NAME));
     } catch (error) {
-      if (await isDeniedByTermination(this.#kube, this.#namespace, error)) return undefined;
+      if (await isCausedByNamespaceDeletion(this.#kube, this.#namespace, error)) return undefined;
       throw error;
     }
   }

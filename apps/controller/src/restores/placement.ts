@@ -4,10 +4,10 @@
  */
 import { type KubeRequests } from '../kube/kube-client.ts';
 import {
-  acceptsPod,
-  listSelectedNodes,
+  canNodeAcceptPod,
+  listNodesMatchingPod,
   matchesSelector,
-  matchesTerms,
+  matchesNodeSelectorTerms,
   type Node,
   toleratesTaints,
 } from '../kube/nodes.ts';
@@ -38,16 +38,16 @@ export class Placement {
   readonly #rules: readonly SpreadRule[];
 
   private constructor(set: StatefulSet, selected: readonly Node[]) {
-    this.#nodes = selected.filter((node) => acceptsPod(node, set.spec.template.spec));
+    this.#nodes = selected.filter((node) => canNodeAcceptPod(node, set.spec.template.spec));
     this.#rules = listSpreadRules(set, selected);
   }
 
   static async read(kube: KubeRequests, set: StatefulSet): Promise<Placement> {
-    return new Placement(set, await listSelectedNodes(kube, set.spec.template.spec));
+    return new Placement(set, await listNodesMatchingPod(kube, set.spec.template.spec));
   }
 
   isReachable(location: Location): boolean {
-    return this.#nodes.some((node) => matchesTerms(node, location));
+    return this.#nodes.some((node) => matchesNodeSelectorTerms(node, location));
   }
 
   /** Chooses the place for a member that has no reachable volume: the zone with the fewest members, and a node without one. */
@@ -56,18 +56,18 @@ export class Placement {
     const matchExpressions: Requirement[] = [];
     const narrowCandidates = (requirement: Requirement): void => {
       const remainingNodes = candidates.filter((node) =>
-        matchesTerms(node, [{ matchExpressions: [requirement] }]),
+        matchesNodeSelectorTerms(node, [{ matchExpressions: [requirement] }]),
       );
       if (remainingNodes.length === 0) return;
       candidates = remainingNodes;
       matchExpressions.push(requirement);
     };
-    const hosts = this.#listFixedDomains(otherLocations, HOSTNAME);
+    const hosts = this.#listDomainsOfPinnedVolumes(otherLocations, HOSTNAME);
     if (hosts.length > 0) narrowCandidates({ key: HOSTNAME, operator: 'NotIn', values: hosts });
     for (const key of new Set([...this.#rules.map((rule) => rule.key), ZONE])) {
-      const takenDomains = this.#listFixedDomains(otherLocations, key);
+      const takenDomains = this.#listDomainsOfPinnedVolumes(otherLocations, key);
       const countInDomain = (domain: string): number => takenDomains.filter((each) => each === domain).length;
-      const [emptiestDomain] = listDomains(candidates, key).sort(
+      const [emptiestDomain] = listTopologyDomains(candidates, key).sort(
         (a, b) => countInDomain(a) - countInDomain(b),
       );
       if (key !== HOSTNAME && emptiestDomain !== undefined)
@@ -83,9 +83,9 @@ export class Placement {
     const violatedRule = this.#rules.find(({ key, allows }) => {
       const counts = new Map<string, number>();
       const countInDomain = (domain: string): number => counts.get(domain) ?? 0;
-      const choices = locations.map((location) => this.#listReachableDomains(location, key));
+      const domainsPerMember = locations.map((location) => this.#listReachableDomains(location, key));
       // The members with the fewest choices are placed first.
-      for (const domains of choices.sort((a, b) => a.length - b.length)) {
+      for (const domains of domainsPerMember.sort((a, b) => a.length - b.length)) {
         const [emptiestDomain] = domains.sort((a, b) => countInDomain(a) - countInDomain(b));
         if (emptiestDomain !== undefined) counts.set(emptiestDomain, countInDomain(emptiestDomain) + 1);
       }
@@ -98,13 +98,16 @@ export class Placement {
   }
 
   /** Returns an explanation if the new volumes span fewer zones or nodes than the old volumes that are still reachable. */
-  findLostSpread(oldLocations: readonly Location[], restored: readonly Location[]): string | undefined {
+  findLostSpread(
+    oldLocations: readonly Location[],
+    restoredLocations: readonly Location[],
+  ): string | undefined {
     for (const key of [ZONE, HOSTNAME]) {
-      const [oldDomains, restoredDomains] = [oldLocations, restored].map((each) =>
-        this.#listFixedDomains(each, key),
+      const [oldDomains, restoredDomains] = [oldLocations, restoredLocations].map((each) =>
+        this.#listDomainsOfPinnedVolumes(each, key),
       ) as [string[], string[]];
       if (
-        restoredDomains.length === restored.length &&
+        restoredDomains.length === restoredLocations.length &&
         new Set(restoredDomains).size < new Set(oldDomains).size
       )
         return `they have ${key} ${restoredDomains.join(', ')}, and the old ones have ${oldDomains.join(', ')}`;
@@ -113,7 +116,7 @@ export class Placement {
   }
 
   /** Lists the topology domain, such as the zone, of each volume that is reachable from exactly one domain. */
-  #listFixedDomains(locations: readonly Location[], key: string): string[] {
+  #listDomainsOfPinnedVolumes(locations: readonly Location[], key: string): string[] {
     return locations.flatMap((location) => {
       const domains = location === undefined ? [] : this.#listReachableDomains(location, key);
       return domains.length === 1 ? domains : [];
@@ -121,8 +124,8 @@ export class Placement {
   }
 
   #listReachableDomains(location: Location, key: string): string[] {
-    return listDomains(
-      this.#nodes.filter((node) => matchesTerms(node, location)),
+    return listTopologyDomains(
+      this.#nodes.filter((node) => matchesNodeSelectorTerms(node, location)),
       key,
     );
   }
@@ -138,7 +141,7 @@ export function formatLocation(location: Location): string {
   return values.join(' ') || 'any node';
 }
 
-function listDomains(nodes: readonly Node[], key: string): string[] {
+function listTopologyDomains(nodes: readonly Node[], key: string): string[] {
   return [...new Set(nodes.flatMap(({ metadata }) => metadata.labels?.[key] ?? []))].sort();
 }
 
@@ -160,7 +163,7 @@ function listSpreadRules({ spec: { template } }: StatefulSet, nodes: readonly No
       const countedNodes = nodes.filter(
         (node) => nodeTaintsPolicy !== 'Honor' || toleratesTaints(node, template.spec),
       );
-      const domains = listDomains(countedNodes, topologyKey);
+      const domains = listTopologyDomains(countedNodes, topologyKey);
       return {
         key: topologyKey,
         name: 'topology spread constraint',

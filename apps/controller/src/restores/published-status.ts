@@ -1,12 +1,12 @@
 /*
  * `kubectl describe` prints every field of a status on a line of its own, and a RestoreRun has about 300 fields. So the
- * status shows what an
- * operator reads. What only the controller needs is compressed into the field `state`, and only while the run is active.
+ * status shows what an operator reads. What only the controller needs is compressed into the field `state`, and only
+ * while the run is active.
  */
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { isRestoreActive, type RestoreRun, type RestoreStatus } from '../resources/restore-run.ts';
 
-export function publishStatus(status: RestoreStatus): RestoreStatus {
+export function toPublishedStatus(status: RestoreStatus): RestoreStatus {
   const {
     plan,
     steps,
@@ -56,8 +56,8 @@ export function publishStatus(status: RestoreStatus): RestoreStatus {
   return JSON.parse(JSON.stringify(publishedStatus)) as RestoreStatus;
 }
 
-/** The inverse of {@link publishStatus} for an active run. A run of an earlier release has all fields in its status. */
-export function expandStatus(run: RestoreRun): RestoreRun {
+/** The inverse of {@link toPublishedStatus} for an active run. A run of an earlier release has all fields in its status. */
+export function withDecompressedState(run: RestoreRun): RestoreRun {
   const { status } = run;
   if (status?.state === undefined) return run;
   const hiddenState = JSON.parse(

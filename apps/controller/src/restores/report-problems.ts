@@ -4,7 +4,7 @@ import { type RestoreApi, type ReportedProblem } from '../api/kloset-api.ts';
 import { interleaveByNamespace } from '../namespace-fairness.ts';
 import { isRestoreActive, type RestoreRun } from '../resources/restore-run.ts';
 import { formatClusterName, parseClusterName } from '../targets/cluster-declaration.ts';
-import { isBlocked } from './drive-restore.ts';
+import { isUnableToPlanOrStart } from './drive-restore.ts';
 
 /** The API's limits. */
 const MAX_ITEMS = 200;
@@ -44,7 +44,7 @@ export function listRunProblems(
     b.metadata.creationTimestamp!.localeCompare(a.metadata.creationTimestamp!),
   );
   const problems = newestFirst.flatMap((run) => {
-    const problem = findStuck(run) ?? findFailure(run, runs);
+    const problem = buildStuckRunProblem(run) ?? findFailedRunProblem(run, runs);
     return problem === undefined ? [] : [{ run, problem }];
   });
   return interleaveByNamespace(problems, ({ run }) => run.metadata.namespace!)
@@ -74,7 +74,7 @@ type Finding = Omit<ReportedProblem, 'subject' | 'cluster'>;
  * An active run is reported in advance, with `since` set to just after its step's deadline, so that the problem also
  * opens if the controller dies while etcd is stopped.
  */
-function findStuck(run: RestoreRun): Finding | undefined {
+function buildStuckRunProblem(run: RestoreRun): Finding | undefined {
   const { metadata, spec, status } = run;
   const addMilliseconds = (time: string, ms: number): string => new Date(Date.parse(time) + ms).toISOString();
   const step = status?.steps?.at(-1);
@@ -87,7 +87,7 @@ function findStuck(run: RestoreRun): Finding | undefined {
       remedy: 'Its message says what it waits for. Also check that the controller is running.',
     };
   }
-  if (!isBlocked(run)) return undefined;
+  if (!isUnableToPlanOrStart(run)) return undefined;
   return {
     code: 'restore.stuck',
     since: addMilliseconds(metadata.creationTimestamp!, BLOCKED_MS),
@@ -96,7 +96,7 @@ function findStuck(run: RestoreRun): Finding | undefined {
   };
 }
 
-function findFailure(
+function findFailedRunProblem(
   { metadata, spec, status }: RestoreRun,
   runs: readonly RestoreRun[],
 ): Finding | undefined {

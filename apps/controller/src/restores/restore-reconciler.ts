@@ -4,8 +4,8 @@ import { type Background, startBackgroundLoop, type Logger } from '@etcd-kloset/
 import { watchObjects } from '../kube/watch-objects.ts';
 import { buildResourcePath } from '../resources/api-group.ts';
 import { isRestoreActive, type RestoreRun } from '../resources/restore-run.ts';
-import { driveRestore, needsWork } from './drive-restore.ts';
-import { expandStatus } from './published-status.ts';
+import { reconcileRestoreRun, needsWork } from './drive-restore.ts';
+import { withDecompressedState } from './published-status.ts';
 import { createProblemReporter } from './report-problems.ts';
 import { listPausedClusters } from './step-order.ts';
 import { type RestoreEnvironment } from './restore-environment.ts';
@@ -28,52 +28,59 @@ export interface RestoreReconciler extends Background {
  * Reconciles the RestoreRuns of one management cluster. Each active run has its own loop, so that nothing delays a cluster that is
  * down. Namespaces take turns at planning.
  *
- * @param onPauses called when the paused clusters change
+ * @param onPausedClustersChange called when the paused clusters change
  */
 export function startRestoreReconciler(
   environment: RestoreEnvironment & { readonly kube: KubeClient },
   log: Logger,
-  onPauses: () => void,
+  onPausedClustersChange: () => void,
 ): RestoreReconciler {
   let watchError: unknown;
   let pausedClusters: readonly string[] | undefined;
-  const updatePauses = (): void => {
+  const updatePausedClusters = (): void => {
     // Backups must not wait for RestoreRuns that cannot be listed.
     const knownRuns = runs.all() ?? (watchError === undefined ? undefined : []);
-    const clusters = knownRuns?.filter(isRestoreActive).map(expandStatus).flatMap(listPausedClusters);
+    const clusters = knownRuns
+      ?.filter(isRestoreActive)
+      .map(withDecompressedState)
+      .flatMap(listPausedClusters);
     if (isDeepStrictEqual(clusters, pausedClusters)) return;
     pausedClusters = clusters;
-    onPauses();
+    onPausedClustersChange();
   };
   const runs = watchObjects<RestoreRun>(environment.kube, buildResourcePath('restoreruns'), {
     onChange: () => (watchError = undefined),
     onError: (error) => (watchError = error),
   });
-  const tasks = new Map<string, Promise<void>>();
+  const runningTasksByUid = new Map<string, Promise<void>>();
   const triedAt = new Map<string, number>();
-  const attemptKey = ({ metadata, status }: RestoreRun): string =>
+  const buildAttemptKey = ({ metadata, status }: RestoreRun): string =>
     JSON.stringify([metadata.uid, metadata.deletionTimestamp, metadata.annotations, status?.phase]);
 
   const loop = startBackgroundLoop({ name: 'restores', log, everyMs: ROUND_INTERVAL_MS }, (signal) => {
-    updatePauses();
+    updatePausedClusters();
     const pendingRuns = (runs.all() ?? []).filter(needsWork);
-    const keys = new Set(pendingRuns.flatMap((run) => [attemptKey(run), run.metadata.namespace]));
+    const keys = new Set(pendingRuns.flatMap((run) => [buildAttemptKey(run), run.metadata.namespace]));
     for (const key of triedAt.keys()) if (!keys.has(key)) triedAt.delete(key);
     const getLastAttemptTime = (key: string): number => triedAt.get(key) ?? -RETRY_MS;
     const compareByLastAttempt = (a: RestoreRun, b: RestoreRun): number =>
       getLastAttemptTime(a.metadata.namespace!) - getLastAttemptTime(b.metadata.namespace!) ||
-      getLastAttemptTime(attemptKey(a)) - getLastAttemptTime(attemptKey(b));
+      getLastAttemptTime(buildAttemptKey(a)) - getLastAttemptTime(buildAttemptKey(b));
     for (const run of pendingRuns.sort(compareByLastAttempt)) {
       const { uid = '', namespace = '', name } = run.metadata;
-      if (tasks.has(uid) || performance.now() - getLastAttemptTime(attemptKey(run)) < RETRY_MS) continue;
+      if (
+        runningTasksByUid.has(uid) ||
+        performance.now() - getLastAttemptTime(buildAttemptKey(run)) < RETRY_MS
+      )
+        continue;
       const runsBeingPlanned = pendingRuns.filter(
-        (each) => tasks.has(each.metadata.uid!) && !isRestoreActive(each),
+        (each) => runningTasksByUid.has(each.metadata.uid!) && !isRestoreActive(each),
       );
       const mustWait =
         runsBeingPlanned.length >= MAX_PLANNING ||
         runsBeingPlanned.some(({ metadata }) => metadata.namespace === namespace);
       if (!isRestoreActive(run) && mustWait) continue;
-      const completion = driveRestore(
+      const completion = reconcileRestoreRun(
         { ...environment, log, signal, identity: hostname(), pollMs: POLL_MS },
         run,
       )
@@ -84,17 +91,17 @@ export function startRestoreReconciler(
           }),
         )
         .finally(() => {
-          tasks.delete(uid);
-          triedAt.set(attemptKey(run), performance.now()).set(namespace, performance.now());
+          runningTasksByUid.delete(uid);
+          triedAt.set(buildAttemptKey(run), performance.now()).set(namespace, performance.now());
         });
-      tasks.set(uid, completion);
+      runningTasksByUid.set(uid, completion);
     }
     return runs.all() === undefined && watchError instanceof Error
       ? Promise.reject(watchError)
       : Promise.resolve();
   });
   const report = createProblemReporter(environment.api, environment.management);
-  const reports = startBackgroundLoop(
+  const reportLoop = startBackgroundLoop(
     { name: 'restore problems', log, everyMs: REPORT_INTERVAL_MS },
     async () => {
       const allRuns = runs.all();
@@ -104,8 +111,8 @@ export function startRestoreReconciler(
   return {
     listPausedClusters: () => pausedClusters,
     async stop() {
-      await Promise.all([loop.stop(), reports.stop()]);
-      await Promise.all([runs.stop(), ...tasks.values()]);
+      await Promise.all([loop.stop(), reportLoop.stop()]);
+      await Promise.all([runs.stop(), ...runningTasksByUid.values()]);
     },
   };
 }

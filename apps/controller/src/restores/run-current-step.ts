@@ -1,10 +1,10 @@
 import { describeError } from '@etcd-kloset/errors';
 import { GROUP } from '../resources/api-group.ts';
 import { type RestoreRun, type RestoreStatus, type StepRecord } from '../resources/restore-run.ts';
-import { isDeniedByTermination } from './namespace-lock.ts';
+import { isCausedByNamespaceDeletion } from './namespace-lock.ts';
 import { type RestoreEnvironment } from './restore-environment.ts';
-import { classifyFailure } from '../restore-failure.ts';
-import { hasStarted, listSteps, type StepName, STEPS } from './step-order.ts';
+import { toPermanentFailure } from '../restore-failure.ts';
+import { hasStepStarted, listCurrentPhaseSteps, type StepName, STEPS } from './step-order.ts';
 import { doneResult, type StepResult, waitingResult } from './steps/step.ts';
 
 type Failure = NonNullable<RestoreStatus['error']>;
@@ -28,14 +28,14 @@ export interface Progress {
 }
 
 /** Calls the current step of an approved run once, and returns the status to save. */
-export async function advanceRestore(
+export async function runCurrentStep(
   environment: RestoreEnvironment,
   run: RestoreRun,
   now = (): Date => new Date(),
 ): Promise<Progress> {
   const status = run.status!;
   const currentStep = status.steps!.at(-1)!;
-  const canRollBack = status.phase === 'Running' && !hasStarted(status, 'StartClients');
+  const canRollBack = status.phase === 'Running' && !hasStepStarted(status, 'StartClients');
   if (canRollBack && run.metadata.deletionTimestamp !== undefined)
     return { status: beginRollback(status, CANCELLED, now()) };
 
@@ -47,10 +47,10 @@ export async function advanceRestore(
     result = await STEPS[currentStep.name as StepName](context);
   } catch (error) {
     hasFailed = true;
-    failure = classifyFailure(error);
+    failure = toPermanentFailure(error);
     // Nothing can be created in a terminating namespace. Its volumes stay on Retain.
     const isTerminating =
-      !canRollBack && (await isDeniedByTermination(environment.kube, run.metadata.namespace!, error));
+      !canRollBack && (await isCausedByNamespaceDeletion(environment.kube, run.metadata.namespace!, error));
     const record = PUT_BACK.includes(currentStep.name) ? ({ outcome: 'Abandoned' } as const) : {};
     result = isTerminating
       ? doneResult('Skipped, because the namespace is being deleted.', record)
@@ -99,7 +99,7 @@ function beginRollback(status: RestoreStatus, error: Failure, now: Date): Restor
     finishedAt: now.toISOString(),
   });
   const rollingBack = { ...status, steps, error, phase: 'RollingBack' } as const;
-  return beginStep(rollingBack, listSteps(rollingBack)[0]!, now);
+  return beginStep(rollingBack, listCurrentPhaseSteps(rollingBack)[0]!, now);
 }
 
 function finishStep(
@@ -111,8 +111,8 @@ function finishStep(
     ...status,
     steps: updateCurrentStep(status, { message, isWarning, hasFailed, finishedAt: now.toISOString() }),
   };
-  const order = listSteps(status);
-  const nextStep = order[order.indexOf(status.steps!.at(-1)!.name as StepName) + 1];
+  const stepOrder = listCurrentPhaseSteps(status);
+  const nextStep = stepOrder[stepOrder.indexOf(status.steps!.at(-1)!.name as StepName) + 1];
   return nextStep === undefined ? finishRun(finishedStatus, now) : beginStep(finishedStatus, nextStep, now);
 }
 
@@ -127,9 +127,9 @@ function finishRun(status: RestoreStatus, now: Date): RestoreStatus {
   const { phase, error, steps = [] } = status;
   const outcome =
     status.outcome ??
-    (phase === 'Running' ? 'Restored' : hasStarted(status, 'PauseOperator') ? 'RolledBack' : 'Unchanged');
-  const stoppedAt = steps.find(({ name }) => name === 'StopClients')?.startedAt;
-  const startedAt = steps.find(({ name }) => name === 'AwaitClients')?.finishedAt;
+    (phase === 'Running' ? 'Restored' : hasStepStarted(status, 'PauseOperator') ? 'RolledBack' : 'Unchanged');
+  const clientsStoppedAt = steps.find(({ name }) => name === 'StopClients')?.startedAt;
+  const clientsReadyAt = steps.find(({ name }) => name === 'AwaitClients')?.finishedAt;
   return {
     ...status,
     outcome,
@@ -138,24 +138,26 @@ function finishRun(status: RestoreStatus, now: Date): RestoreStatus {
     message: [
       OUTCOMES[outcome],
       ...(error === undefined ? [] : [error.message]),
-      ...listRemarks(status, outcome),
+      ...listFinalStatusNotes(status, outcome),
     ].join(' '),
     // Only a complete restore has waited for its clients.
     downtimeSeconds:
-      error === undefined ? Math.round((Date.parse(startedAt!) - Date.parse(stoppedAt!)) / 1000) : undefined,
+      error === undefined
+        ? Math.round((Date.parse(clientsReadyAt!) - Date.parse(clientsStoppedAt!)) / 1000)
+        : undefined,
   };
 }
 
 /** Lists what the operator must know or do after the run. */
-function* listRemarks(status: RestoreStatus, outcome: keyof typeof OUTCOMES): Generator<string> {
+function* listFinalStatusNotes(status: RestoreStatus, outcome: keyof typeof OUTCOMES): Generator<string> {
   const { safetyBackup, finalBackup, releasedVolumes } = status;
   if (outcome === 'Restored' && safetyBackup?.snapshot !== undefined) {
-    const pin = safetyBackup.pinnedUntil === undefined ? ', which could not be pinned' : '';
-    yield `To reverse the run, restore the snapshot ${safetyBackup.snapshot}${pin}.`;
+    const unpinnedNote = safetyBackup.pinnedUntil === undefined ? ', which could not be pinned' : '';
+    yield `To reverse the run, restore the snapshot ${safetyBackup.snapshot}${unpinnedNote}.`;
   } else if (outcome === 'Restored' && status.volumes?.some(({ old }) => old !== undefined) === true) {
     yield `There is no safety backup. The claims with the label ${GROUP}/plan=${status.plan!.id} keep the earlier data.`;
   }
-  if (outcome === 'RolledBack' && hasStarted(status, 'AwaitBackup') && finalBackup?.proof !== 'proven')
+  if (outcome === 'RolledBack' && hasStepStarted(status, 'AwaitBackup') && finalBackup?.proof !== 'proven')
     yield 'No verified backup confirms that etcd is healthy again.';
   if (releasedVolumes !== undefined)
     yield `These volumes have no claim, and stay until you delete them: ${releasedVolumes.join(', ')}.`;

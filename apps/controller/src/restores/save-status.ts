@@ -4,7 +4,7 @@ import { buildObjectPath } from '../kube/workloads.ts';
 import { GROUP, buildResourcePath, VERSION } from '../resources/api-group.ts';
 import { type NewCondition, buildProgressCondition, withTransitionTimes } from '../resources/conditions.ts';
 import { type RestoreRun, type RestoreStatus } from '../resources/restore-run.ts';
-import { publishStatus } from './published-status.ts';
+import { toPublishedStatus } from './published-status.ts';
 import { type StepName } from './step-order.ts';
 
 interface RunEvent {
@@ -44,8 +44,8 @@ export async function saveStatus(kube: KubeRequests, run: RestoreRun, next: Rest
     // The spec is immutable, so `status.observedGeneration` applies to all conditions.
     ({ observedGeneration: _, ...condition }) => condition,
   );
-  const status = publishStatus({ ...next, observedGeneration, conditions });
-  if (run.status !== undefined && isDeepStrictEqual(status, publishStatus(run.status))) return;
+  const status = toPublishedStatus({ ...next, observedGeneration, conditions });
+  if (run.status !== undefined && isDeepStrictEqual(status, toPublishedStatus(run.status))) return;
   const emittedKeys = listEvents(run.status ?? { phase: 'Pending' }).map(({ key }) => key);
   for (const event of listEvents(next).filter(({ key }) => !emittedKeys.includes(key)))
     await createEvent(kube, run, event);

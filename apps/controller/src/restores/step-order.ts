@@ -13,30 +13,30 @@ import { isRestoreActive, type RestoreRun, type RestoreStatus } from '../resourc
 import { inspectDestination } from './plan/plan-restore.ts';
 import { RestoreFailure } from '../restore-failure.ts';
 import {
-  awaitBackup,
+  awaitPostRestoreBackup,
   pauseBackups,
   pinSafetyBackup,
-  readUsers,
+  determineUsersToRestore,
   requestBackup,
   takeSafetyBackup,
 } from './steps/backup-steps.ts';
 import { restartEtcd } from './steps/restart-etcd.ts';
 import { removeJobs } from './steps/run-job.ts';
 import { doneResult, type Step } from './steps/step.ts';
-import { checkKeys, putBackKeys, writeKeys } from './steps/tenant-steps.ts';
+import { runTenantPreflightJob, rollBackTenantKeys, writeRestoredTenantKeys } from './steps/tenant-steps.ts';
 import {
-  checkZones,
+  checkNewVolumePlacement,
   discardNewVolumes,
-  fillVolumes,
+  restoreIntoNewVolumes,
   findReleasedVolumes,
-  keepUnusedVolumes,
-  putBackVolumes,
+  createKeepUnusedVolumesStep,
+  rollBackVolumeSwap,
   retainVolumes,
   swapVolumes,
   verifyCluster,
 } from './steps/volume-steps.ts';
 import {
-  awaitClients,
+  awaitClientsReady,
   pauseOperator,
   resumeOperator,
   startClients,
@@ -46,7 +46,7 @@ import {
 } from './steps/workload-steps.ts';
 
 /** Filling volumes can take a long time, during which the destination may have changed. */
-const confirmPlan: Step = async (context) => {
+const requireDestinationUnchanged: Step = async (context) => {
   const { destination } = await inspectDestination(context, context.run);
   if (isDeepStrictEqual(JSON.parse(JSON.stringify(destination)), context.plan.destination))
     return doneResult('The destination still matches the plan.');
@@ -57,12 +57,12 @@ const confirmPlan: Step = async (context) => {
 };
 
 export const STEPS = {
-  ReadUsers: readUsers,
-  FillVolumes: fillVolumes,
-  CheckZones: checkZones,
+  ReadUsers: determineUsersToRestore,
+  FillVolumes: restoreIntoNewVolumes,
+  CheckZones: checkNewVolumePlacement,
   RetainVolumes: retainVolumes,
-  CheckKeys: checkKeys,
-  ConfirmPlan: confirmPlan,
+  CheckKeys: runTenantPreflightJob,
+  ConfirmPlan: requireDestinationUnchanged,
   PauseBackups: pauseBackups,
   PauseOperator: pauseOperator,
   StopClients: stopClients,
@@ -71,22 +71,22 @@ export const STEPS = {
   StartEtcd: startEtcd,
   VerifyCluster: verifyCluster,
   BackUp: takeSafetyBackup,
-  WriteKeys: writeKeys,
+  WriteKeys: writeRestoredTenantKeys,
   StartClients: startClients,
   ResumeOperator: resumeOperator,
   RequestBackup: requestBackup,
-  AwaitClients: awaitClients,
+  AwaitClients: awaitClientsReady,
   RemoveJobs: removeJobs,
-  KeepOldVolumes: keepUnusedVolumes('old'),
+  KeepOldVolumes: createKeepUnusedVolumesStep('old'),
   FindReleasedVolumes: findReleasedVolumes,
   PinBackup: pinSafetyBackup,
-  AwaitBackup: awaitBackup,
+  AwaitBackup: awaitPostRestoreBackup,
   // Only a rollback has these steps.
   CancelJobs: removeJobs,
-  PutBackVolumes: putBackVolumes,
-  PutBackKeys: putBackKeys,
+  PutBackVolumes: rollBackVolumeSwap,
+  PutBackKeys: rollBackTenantKeys,
   RestartEtcd: restartEtcd,
-  KeepNewVolumes: keepUnusedVolumes('restored'),
+  KeepNewVolumes: createKeepUnusedVolumesStep('restored'),
   DiscardNewVolumes: discardNewVolumes,
 } as const satisfies Record<string, Step>;
 export type StepName = keyof typeof STEPS;
@@ -132,25 +132,26 @@ const TENANT_STEPS: readonly StepName[] = [
 export function listPausedClusters(run: RestoreRun): readonly string[] {
   const isPausing =
     isRestoreActive(run) &&
-    hasStarted(run.status!, 'PauseBackups') &&
-    !hasStarted(run.status!, 'RequestBackup');
+    hasStepStarted(run.status!, 'PauseBackups') &&
+    !hasStepStarted(run.status!, 'RequestBackup');
   return (isPausing ? run.status!.plan!.destination.clusters : undefined) ?? [];
 }
 
-export function hasStarted({ steps = [] }: RestoreStatus, step: StepName): boolean {
+export function hasStepStarted({ steps = [] }: RestoreStatus, step: StepName): boolean {
   return steps.some(({ name }) => name === step);
 }
 
 /** Lists the steps of the current phase. A rollback undoes only the steps that have started. */
-export function listSteps(status: RestoreStatus): readonly StepName[] {
+export function listCurrentPhaseSteps(status: RestoreStatus): readonly StepName[] {
   if (status.phase !== 'RollingBack')
     return status.plan!.destination.volumes === undefined ? TENANT_STEPS : VOLUME_STEPS;
   // The tenant may be in another namespace, where it would start on a mixture of old and restored keys. It stays
   // stopped and paused.
-  if (status.outcome === 'Abandoned' && hasStarted(status, 'WriteKeys')) return ['CancelJobs', 'PutBackKeys'];
+  if (status.outcome === 'Abandoned' && hasStepStarted(status, 'WriteKeys'))
+    return ['CancelJobs', 'PutBackKeys'];
   const includeIfStarted = (started: StepName, undo: StepName): StepName[] =>
-    hasStarted(status, started) ? [undo] : [];
-  const includeIfChangeStarted = (step: StepName): StepName[] => [
+    hasStepStarted(status, started) ? [undo] : [];
+  const includeIfEtcdStoppedOrWritten = (step: StepName): StepName[] => [
     ...includeIfStarted('StopEtcd', step),
     ...includeIfStarted('WriteKeys', step),
   ];
@@ -161,13 +162,13 @@ export function listSteps(status: RestoreStatus): readonly StepName[] {
     ...includeIfStarted('StopEtcd', 'RestartEtcd'),
     ...includeIfStarted('StopClients', 'StartClients'),
     ...includeIfStarted('PauseOperator', 'ResumeOperator'),
-    ...includeIfChangeStarted('RequestBackup'),
+    ...includeIfEtcdStoppedOrWritten('RequestBackup'),
     ...includeIfStarted('WriteKeys', 'RemoveJobs'),
     ...includeIfStarted(
       'FillVolumes',
-      hasStarted(status, 'SwapVolumes') ? 'KeepNewVolumes' : 'DiscardNewVolumes',
+      hasStepStarted(status, 'SwapVolumes') ? 'KeepNewVolumes' : 'DiscardNewVolumes',
     ),
     ...includeIfStarted('SwapVolumes', 'FindReleasedVolumes'),
-    ...includeIfChangeStarted('AwaitBackup'),
+    ...includeIfEtcdStoppedOrWritten('AwaitBackup'),
   ];
 }

@@ -61,21 +61,21 @@ export async function advanceBackupRun({ api, run, cluster, now }: RunContext): 
   const job = await findClusterJob(api, id, cluster);
   // Request another backup if Redis lost the job, or if the job started before this run and may lack recent
   // writes.
-  const isOver = job !== undefined && ['committed', 'failed', 'cancelled'].includes(job.state);
-  if (job === undefined || (isOver && status.isOlder === true)) {
+  const hasJobEnded = job !== undefined && ['committed', 'failed', 'cancelled'].includes(job.state);
+  if (job === undefined || (hasJobEnded && status.isOlder === true)) {
     const { job: _job, isOlder: _isOlder, ...otherFields } = status;
     return {
       ...otherFields,
       waitsFor: 'Requesting a new backup, because the previous job was lost or started before this run.',
     };
   }
-  return isOver
+  return hasJobEnded
     ? toFinalStatus(status, job, now)
     : { ...status, waitsFor: `The backup job is ${job.state}.` };
 }
 
 /** Acknowledges the cluster's mass deletions. A repeated attempt finds none, which is no failure. */
-export async function acknowledgeDeletions(
+export async function acknowledgeMassDeletions(
   api: Pick<KlosetApi, 'acknowledge'>,
   cluster: string,
 ): Promise<void> {

@@ -1,6 +1,6 @@
 import { describeError } from '@etcd-kloset/errors';
 import { type ControllerConfig } from '@etcd-kloset/platform';
-import { type KlosetApi, isFinalApiError } from '../api/kloset-api.ts';
+import { type KlosetApi, isPermanentApiError } from '../api/kloset-api.ts';
 import { formatWithAdvice } from '../errors.ts';
 import { type ManagementCluster } from '../management-cluster.ts';
 import { interleaveByNamespace } from '../namespace-fairness.ts';
@@ -14,7 +14,7 @@ import {
   toFailedStatus,
   isFinished,
   acceptRetention,
-  acknowledgeDeletions,
+  acknowledgeMassDeletions,
   advanceBackupRun,
   advanceDrillRun,
   type NextStatus,
@@ -69,8 +69,8 @@ export class RunReconciler {
     const pendingRuns = (this.#management.runs.all() ?? []).filter(
       (run) => !isFinished(run) || run.status?.observedGeneration === -1,
     );
-    this.#retain(pendingRuns);
-    const nextRuns = this.#order(pendingRuns).slice(0, MAX_RUNS_PER_ROUND);
+    this.#dropStateExceptForRuns(pendingRuns);
+    const nextRuns = this.#orderRoundRobinByNamespace(pendingRuns).slice(0, MAX_RUNS_PER_ROUND);
     const results = await Promise.allSettled(nextRuns.map((run) => this.#reconcile(run, now)));
     const failure = results.find((result) => result.status === 'rejected');
     if (failure !== undefined) throw failure.reason;
@@ -79,7 +79,7 @@ export class RunReconciler {
   /**
    * Orders runs round-robin by namespace, so that many runs in one namespace do not delay a run in another.
    */
-  #order(runs: readonly BackupRun[]): BackupRun[] {
+  #orderRoundRobinByNamespace(runs: readonly BackupRun[]): BackupRun[] {
     const getLastServedTime = ({ metadata }: BackupRun): number =>
       this.#namespaceServedAt.get(metadata.namespace!) ?? 0;
     const getLastReconciledTime = ({ metadata }: BackupRun): number =>
@@ -125,7 +125,7 @@ export class RunReconciler {
     // Only a pending run waits for its target. A run that has started continues even if the target changes or
     // is deleted.
     if (status.phase === 'Pending') {
-      const reason = findReasonToWait(run, target);
+      const reason = findTargetNotReadyReason(run, target);
       if (reason !== undefined) return { ...status, waitsFor: reason };
     }
     // The name is derived instead of read from the target's status, where a user could enter another tenant's
@@ -144,12 +144,12 @@ export class RunReconciler {
           return { ...status, waitsFor: 'Waiting for the maintenance worker to accept the snapshots.' };
       }
       if (run.spec.acknowledge === true && status.phase === 'Pending')
-        await acknowledgeDeletions(this.#api, cluster);
+        await acknowledgeMassDeletions(this.#api, cluster);
       return run.spec.type === 'Drill'
         ? await advanceDrillRun(runContext, this.#drillRequestedAt)
         : await advanceBackupRun(runContext);
     } catch (error) {
-      if (isFinalApiError(error))
+      if (isPermanentApiError(error))
         return toFailedStatus(
           status,
           {
@@ -166,8 +166,8 @@ export class RunReconciler {
     }
   }
 
-  #retain(open: readonly BackupRun[]): void {
-    const keys = new Set(open.flatMap(({ metadata }) => [metadata.uid, metadata.namespace]));
+  #dropStateExceptForRuns(pendingRuns: readonly BackupRun[]): void {
+    const keys = new Set(pendingRuns.flatMap(({ metadata }) => [metadata.uid, metadata.namespace]));
     for (const trackedMap of [
       this.#reconciledAt,
       this.#drillRequestedAt,
@@ -184,7 +184,7 @@ function findTarget({ targets }: ManagementCluster, { spec, metadata }: BackupRu
     ?.find(({ metadata: { name, namespace } }) => name === spec.target && namespace === metadata.namespace);
 }
 
-function findReasonToWait({ spec }: BackupRun, target: BackupTarget | undefined): string | undefined {
+function findTargetNotReadyReason({ spec }: BackupRun, target: BackupTarget | undefined): string | undefined {
   if (target === undefined) return `The BackupTarget ${spec.target} does not exist in this namespace.`;
   const readyCondition = target.status?.conditions?.find(({ type }) => type === 'Ready');
   if (readyCondition?.observedGeneration !== target.metadata.generation)

@@ -71,7 +71,7 @@ export class SecretTracker {
     const { result } = trackedState;
     if ('error' in result) throw result.error;
     if (trackedState.credentialsDueAt <= performance.now()) {
-      const credentials = await this.#rememberFailure(target, readCredentials(this.#kube, target));
+      const credentials = await this.#awaitAndCacheFailure(target, readCredentials(this.#kube, target));
       if (this.#digest(credentials) !== result.credentialsDigest) return this.read(target);
       this.#tracked.set(target.metadata.uid!, {
         ...trackedState,
@@ -83,8 +83,8 @@ export class SecretTracker {
 
   /** Reads all Secrets of the target. @throws TargetProblem; ControllerError */
   async read(target: BackupTarget): Promise<Required<SecretsState>> {
-    const credentials = await this.#rememberFailure(target, readCredentials(this.#kube, target));
-    const attachedSecrets = await this.#rememberFailure(target, readAttachedSecrets(this.#kube, target));
+    const credentials = await this.#awaitAndCacheFailure(target, readCredentials(this.#kube, target));
+    const attachedSecrets = await this.#awaitAndCacheFailure(target, readAttachedSecrets(this.#kube, target));
     const { missing } = attachedSecrets;
     const [credentialsDigest, attachmentsDigest] = [this.#digest(credentials), this.#digest(attachedSecrets)];
     const now = performance.now();
@@ -106,7 +106,10 @@ export class SecretTracker {
     for (const uid of this.#tracked.keys()) if (!uids.has(uid)) this.#tracked.delete(uid);
   }
 
-  async #rememberFailure<Result>({ metadata }: BackupTarget, pendingRead: Promise<Result>): Promise<Result> {
+  async #awaitAndCacheFailure<Result>(
+    { metadata }: BackupTarget,
+    pendingRead: Promise<Result>,
+  ): Promise<Result> {
     try {
       return await pendingRead;
     } catch (error) {

@@ -10,23 +10,24 @@ type Rule = Pick<ControllerConfig['rules'][number], 'labels' | 'inheritBackups'>
 type Labels = Readonly<Record<string, string>>;
 
 /** Returns why a snapshot is not the namespace's own, as the end of a sentence about it. */
-export function findOtherOwner(
+export function findForeignSnapshotReason(
   { labels, snapshotTime }: { readonly labels: Labels; readonly snapshotTime: string },
   rule: Rule,
   { metadata }: KubeObject,
 ): string | undefined {
   const uid = labels[NAMESPACE_UID];
   // A snapshot from an earlier release has no such label.
-  const isEarlier =
+  const isFromEarlierNamespace =
     uid === undefined
       ? Date.parse(snapshotTime) < Date.parse(metadata.creationTimestamp!)
       : uid !== metadata.uid;
   return (
-    findOtherLabel(labels, rule) ?? (isEarlier ? 'belongs to an earlier namespace of this name' : undefined)
+    describeLabelMismatch(labels, rule) ??
+    (isFromEarlierNamespace ? 'belongs to an earlier namespace of this name' : undefined)
   );
 }
 
-export function mayInherit({ inheritBackups }: Rule, namespaceUid: string | undefined): boolean {
+export function mayInheritBackups({ inheritBackups }: Rule, namespaceUid: string | undefined): boolean {
   return namespaceUid !== undefined && inheritBackups.includes(namespaceUid);
 }
 
@@ -40,18 +41,18 @@ export function formatInheritAdvice(namespaceUid = 'the UID of this namespace'):
  *
  * @throws TargetProblem `NameTaken`; ApiProblem
  */
-export async function requireOwnName(
+export async function requireNameHasNoForeignBackups(
   api: Pick<KlosetApi, 'snapshotLabels'>,
   cluster: string,
   rule: Rule,
   namespaceUid: string | undefined,
 ): Promise<void> {
-  if (Object.keys(rule.labels).length === 0 || mayInherit(rule, namespaceUid)) return;
+  if (Object.keys(rule.labels).length === 0 || mayInheritBackups(rule, namespaceUid)) return;
   const labels = await api.snapshotLabels(cluster, 'latest').catch((error: unknown) => {
     if (error instanceof ApiProblem && error.code === 'snapshot.not-found') return {};
     throw error;
   });
-  const reason = findOtherLabel(labels, rule);
+  const reason = describeLabelMismatch(labels, rule);
   if (reason === undefined) return;
   throw new TargetProblem(
     'NameTaken',
@@ -60,7 +61,7 @@ export async function requireOwnName(
 }
 
 /** A label that was added to the rule later does not count. The message does not reveal the other team's name. */
-function findOtherLabel(labels: Labels, rule: Rule): string | undefined {
+function describeLabelMismatch(labels: Labels, rule: Rule): string | undefined {
   const key = Object.keys(rule.labels).find(
     (each) => Object.hasOwn(labels, each) && labels[each] !== rule.labels[each],
   );

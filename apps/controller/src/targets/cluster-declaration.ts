@@ -5,7 +5,7 @@ import { GROUP } from '../resources/api-group.ts';
 import { toClusterDefinition } from '../resources/target-schema.ts';
 import { TargetProblem } from '../target-problem.ts';
 import { listAllowedEndpoints, requireAllowedEndpoints } from './allowed-endpoints.ts';
-import { findRule } from './namespace-rules.ts';
+import { requireMatchingRule } from './namespace-rules.ts';
 
 /**
  * The label that marks a cluster in the API as managed by the controller. An API key can be limited to this
@@ -80,7 +80,7 @@ export function buildDeclaration(config: DeclareConfig, foundTarget: FoundTarget
   const { management, managementId, target, namespaceUid, isRestoring = false } = foundTarget;
   const { spec, metadata } = target;
   const targetLocation = { management, namespace: metadata.namespace! };
-  const rule = findRule(rules, targetLocation);
+  const rule = requireMatchingRule(rules, targetLocation);
   if (!rule.stores.includes(spec.store))
     throw new TargetProblem(
       'NotAllowed',
@@ -150,7 +150,7 @@ function buildRetentionLabel(
  */
 function mergeLabels(
   ownLabels: Readonly<Record<string, string>> = {},
-  fixed: Readonly<Record<string, string>>,
+  ruleLabels: Readonly<Record<string, string>>,
 ): Record<string, string> {
   for (const [key, value] of Object.entries(ownLabels)) {
     if (key.startsWith(`${GROUP}/`))
@@ -158,11 +158,11 @@ function mergeLabels(
         'NotAllowed',
         `Labels that begin with ${GROUP}/ are reserved for the controller.`,
       );
-    if (Object.hasOwn(fixed, key) && fixed[key] !== value)
+    if (Object.hasOwn(ruleLabels, key) && ruleLabels[key] !== value)
       throw new TargetProblem(
         'NotAllowed',
-        `The label ${key} cannot be ${value}: controller.rules sets it to ${fixed[key]!} for this namespace.`,
+        `The label ${key} cannot be ${value}: controller.rules sets it to ${ruleLabels[key]!} for this namespace.`,
       );
   }
-  return { ...ownLabels, ...fixed };
+  return { ...ownLabels, ...ruleLabels };
 }

@@ -31,7 +31,9 @@ export class FirstBackups {
     if (target.status?.firstBackup?.targetUid === targetUid) return target.status.firstBackup;
     const snapshot = view?.status.newestProven;
     if (view === undefined || snapshot === undefined) return undefined;
-    return (await this.#isOwn(target, view, snapshot)) ? { snapshot: snapshot.id, targetUid } : undefined;
+    return (await this.#isSnapshotOfTarget(target, view, snapshot))
+      ? { snapshot: snapshot.id, targetUid }
+      : undefined;
   }
 
   /**
@@ -43,7 +45,7 @@ export class FirstBackups {
     // A running backup may still use the previous resource's definition.
     if (schedule?.paused !== false || status.snapshots === undefined || status.running !== undefined) return;
     if (performance.now() - (state.requestedAt ?? -Infinity) < RETRY_AFTER_MS) return;
-    if (status.newest !== undefined && (await this.#isOwn(target, view, status.newest))) return;
+    if (status.newest !== undefined && (await this.#isSnapshotOfTarget(target, view, status.newest))) return;
     try {
       // All controller replicas use the same idempotency key. The key changes after a failed backup, which
       // allows a retry.
@@ -59,7 +61,11 @@ export class FirstBackups {
     for (const uid of this.#state.keys()) if (!uids.has(uid)) this.#state.delete(uid);
   }
 
-  async #isOwn(target: BackupTarget, { name }: ClusterView, { id, time }: Snapshot): Promise<boolean> {
+  async #isSnapshotOfTarget(
+    target: BackupTarget,
+    { name }: ClusterView,
+    { id, time }: Snapshot,
+  ): Promise<boolean> {
     const { checked } = this.#getTargetState(target);
     let isOwn = checked.get(id);
     if (isOwn === undefined) {

@@ -23,7 +23,7 @@ export function findMatchingRule(
 }
 
 /** Like {@link findMatchingRule}. @throws TargetProblem `NotAllowed` if no rule matches */
-export function findRule(rules: readonly Rule[], location: ResourceLocation): Rule {
+export function requireMatchingRule(rules: readonly Rule[], location: ResourceLocation): Rule {
   const matchingRule = findMatchingRule(rules, location);
   if (matchingRule !== undefined) return matchingRule;
   throw new TargetProblem(

@@ -45,18 +45,18 @@ export class Probes {
 
   /** The last result for this version of the definition. */
   last(cluster: Probed): ClusterProbe | undefined {
-    return this.#find(cluster)?.probe;
+    return this.#findResultForVersion(cluster)?.probe;
   }
 
   /** Queues a probe if one is due. */
   refresh({ name, version }: Probed, namespace: string): void {
-    const isDue = (this.#find({ name, version })?.dueAt ?? 0) <= performance.now();
+    const isDue = (this.#findResultForVersion({ name, version })?.dueAt ?? 0) <= performance.now();
     const isQueued = [this.#waitingRequests, this.#runningRequests].some(
       (each) => each.get(name)?.version === version,
     );
     if (!isDue || isQueued || !this.#budget.take(namespace)) return;
     this.#waitingRequests.set(name, { name, version, namespace });
-    this.#startNext();
+    this.#startWaitingProbes();
   }
 
   /** Forgets all clusters except these. */
@@ -65,12 +65,12 @@ export class Probes {
       for (const cluster of trackedMap.keys()) if (!clusters.has(cluster)) trackedMap.delete(cluster);
   }
 
-  #find({ name, version }: Probed): Result | undefined {
+  #findResultForVersion({ name, version }: Probed): Result | undefined {
     const result = this.#results.get(name);
     return result?.version === version ? result : undefined;
   }
 
-  #startNext(): void {
+  #startWaitingProbes(): void {
     for (const [name, request] of this.#waitingRequests) {
       if (this.#runningRequests.size >= CONCURRENCY) return;
       const namespaceRequests = [...this.#runningRequests.values()].filter(
@@ -79,11 +79,11 @@ export class Probes {
       if (this.#runningRequests.has(name) || namespaceRequests.length >= CONCURRENCY_PER_NAMESPACE) continue;
       this.#waitingRequests.delete(name);
       this.#runningRequests.set(name, request);
-      void this.#run(request);
+      void this.#runProbe(request);
     }
   }
 
-  async #run({ name, version }: Request): Promise<void> {
+  async #runProbe({ name, version }: Request): Promise<void> {
     let probe: ClusterProbe;
     try {
       probe = await this.#api.probe(name);
@@ -92,17 +92,17 @@ export class Probes {
       probe = { reachable: false, members: [], errors: [], error: { code: 'api.failed', message } };
     }
     this.#runningRequests.delete(name);
-    const previousProbe = this.#find({ name, version });
+    const previousProbe = this.#findResultForVersion({ name, version });
     const failures = canBackUp(probe) ? 0 : (previousProbe?.failures ?? 0) + 1;
-    const pause =
+    const nextProbeDelayMs =
       failures === 0 ? SUCCESS_INTERVAL_MS : Math.min(FIRST_RETRY_MS * 2 ** (failures - 1), LONGEST_RETRY_MS);
-    this.#results.set(name, { version, probe, failures, dueAt: performance.now() + pause });
+    this.#results.set(name, { version, probe, failures, dueAt: performance.now() + nextProbeDelayMs });
     if (
       previousProbe === undefined ||
       canBackUp(previousProbe.probe) !== canBackUp(probe) ||
       previousProbe.probe.error?.code !== probe.error?.code
     )
       this.#onChange();
-    this.#startNext();
+    this.#startWaitingProbes();
   }
 }

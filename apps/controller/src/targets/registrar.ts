@@ -4,7 +4,7 @@ import { type ClusterView, type KlosetApi } from '../api/kloset-api.ts';
 import { type NamespaceBudget } from '../namespace-fairness.ts';
 import { type BackupTarget } from '../resources/backup-target.ts';
 import { type SecretsState, type SecretTracker } from '../secrets/secret-tracker.ts';
-import { classifyError } from '../target-problem.ts';
+import { toTargetProblem } from '../target-problem.ts';
 import { type Declaration, DECLARED } from './cluster-declaration.ts';
 import { matchesRegisteredDefinition } from './is-registered.ts';
 import { type Probes } from './reachability-probes.ts';
@@ -52,27 +52,28 @@ export class Registrar {
     const { secrets, budget } = this.#dependencies;
     const { namespace = '', uid = '', generation } = target.metadata;
     const throwAsKubernetesProblem = (error: unknown): never => {
-      throw classifyError(error, 'KubernetesFailed');
+      throw toTargetProblem(error, 'KubernetesFailed');
     };
-    const isCharged = secrets.needsFullRead(target);
-    if (isCharged && !budget.take(namespace)) return undefined;
+    const needsFullSecretRead = secrets.needsFullRead(target);
+    if (needsFullSecretRead && !budget.take(namespace)) return undefined;
     const secretsState = await secrets.check(target).catch(throwAsKubernetesProblem);
     const lastAttempt = this.#attempts.get(uid);
-    const age = performance.now() - (lastAttempt?.at ?? -Infinity);
-    const isCurrent = (clusterView: ClusterView, { tag }: SecretsState): boolean =>
+    const msSinceLastAttempt = performance.now() - (lastAttempt?.at ?? -Infinity);
+    const isRegistrationUpToDate = (clusterView: ClusterView, { tag }: SecretsState): boolean =>
       clusterView.credentialsTag === tag &&
       matchesRegisteredDefinition(clusterView, declaration.definition) &&
-      !(age > RESEND_MS && this.#isUnreadable(clusterView));
-    if (view !== undefined && isCurrent(view, secretsState)) return { view, missing: secretsState.missing };
+      !(msSinceLastAttempt > RESEND_MS && this.#hasUnreadableCredentials(clusterView));
+    if (view !== undefined && isRegistrationUpToDate(view, secretsState))
+      return { view, missing: secretsState.missing };
     if (
       lastAttempt?.refusal !== undefined &&
       lastAttempt.generation === generation &&
       lastAttempt.tag === secretsState.tag &&
-      age < REFUSAL_MS
+      msSinceLastAttempt < REFUSAL_MS
     )
-      throw classifyError(lastAttempt.refusal, 'ApiFailed');
+      throw toTargetProblem(lastAttempt.refusal, 'ApiFailed');
 
-    if (!isCharged && !budget.take(namespace)) return undefined;
+    if (!needsFullSecretRead && !budget.take(namespace)) return undefined;
     // Send only freshly read Secrets. Older content could overwrite newer content that another replica has
     // registered.
     const state =
@@ -82,18 +83,18 @@ export class Registrar {
     const attempt = { generation, tag: state.tag, at: performance.now() };
     this.#attempts.set(uid, attempt);
     try {
-      const sendDefinition = (replaced: ClusterView | undefined): Promise<ClusterView> =>
-        replaced !== undefined && isCurrent(replaced, state)
-          ? Promise.resolve(replaced)
-          : this.#register(declaration, state, replaced);
-      const registeredCluster = await sendDefinition(view).catch(async (error: unknown) =>
-        sendDefinition(await this.#adopt(declaration.cluster, error)),
+      const registerIfChanged = (existingCluster: ClusterView | undefined): Promise<ClusterView> =>
+        existingCluster !== undefined && isRegistrationUpToDate(existingCluster, state)
+          ? Promise.resolve(existingCluster)
+          : this.#register(declaration, state, existingCluster);
+      const registeredCluster = await registerIfChanged(view).catch(async (error: unknown) =>
+        registerIfChanged(await this.#fetchManagedClusterOnConflict(declaration.cluster, error)),
       );
       return { view: registeredCluster, missing: state.missing };
     } catch (error) {
       if (error instanceof ApiProblem && [409, 413, 422].includes(error.status))
         this.#attempts.set(uid, { ...attempt, refusal: error });
-      throw classifyError(error, 'ApiFailed');
+      throw toTargetProblem(error, 'ApiFailed');
     }
   }
 
@@ -107,14 +108,14 @@ export class Registrar {
    * Whether the services cannot decrypt the stored credentials, because their encryption key was replaced or
    * lost.
    */
-  #isUnreadable(view: ClusterView): boolean {
+  #hasUnreadableCredentials(view: ClusterView): boolean {
     return this.#dependencies.probes.last(view)?.error?.code === 'credentials.unreadable';
   }
 
   #register(
     { cluster, definition }: Declaration,
     { tag, content: { credentials, attached } }: Required<SecretsState>,
-    replaced: ClusterView | undefined,
+    existingCluster: ClusterView | undefined,
   ): Promise<ClusterView> {
     const { manifests } = attached;
     const attachments =
@@ -122,14 +123,14 @@ export class Registrar {
         ? []
         : [{ name: `${cluster}.secrets.yaml`, content: Buffer.from(manifests).toString('base64') }];
     const request = { ...definition, credentials, attachments, credentialsTag: tag };
-    return this.#dependencies.api.register(cluster, request, replaced?.version);
+    return this.#dependencies.api.register(cluster, request, existingCluster?.version);
   }
 
   /**
    * After a conflict, returns the existing cluster if a controller registered it. That happens with a second
    * replica, or after the management cluster was rebuilt. Otherwise it rethrows the error.
    */
-  async #adopt(cluster: string, error: unknown): Promise<ClusterView> {
+  async #fetchManagedClusterOnConflict(cluster: string, error: unknown): Promise<ClusterView> {
     if (!(error instanceof ApiProblem) || !['cluster.exists', 'cluster.conflict'].includes(error.code ?? ''))
       throw error;
     const clusterView = await this.#dependencies.api.cluster(cluster).catch(() => undefined);

@@ -9,8 +9,8 @@ import { interleaveByNamespace, NamespaceBudget } from '../namespace-fairness.ts
 import { type BackupTarget, type TargetStatus } from '../resources/backup-target.ts';
 import { updateStatus } from '../resources/update-status.ts';
 import { SecretTracker } from '../secrets/secret-tracker.ts';
-import { classifyError, type Problem, TargetProblem } from '../target-problem.ts';
-import { requireOwnName } from './backup-ownership.ts';
+import { toTargetProblem, type Problem, TargetProblem } from '../target-problem.ts';
+import { requireNameHasNoForeignBackups } from './backup-ownership.ts';
 import {
   formatClusterName,
   buildDeclaration,
@@ -23,7 +23,7 @@ import { FirstBackups } from './first-backups.ts';
 import { unregisterIfDeleted } from './unregister-deleted.ts';
 import { canBackUp, Probes } from './reachability-probes.ts';
 import { Registrar } from './registrar.ts';
-import { findRule } from './namespace-rules.ts';
+import { requireMatchingRule } from './namespace-rules.ts';
 import { buildTargetStatus, buildUnknownStatus } from './target-status.ts';
 
 const CONCURRENCY = { atOnce: 8 };
@@ -112,14 +112,14 @@ export class TargetReconciler {
     const targets = management.targets.all();
     this.#isConnected = targets !== undefined;
     if (targets === undefined || this.#listPausedClusters() === undefined) return;
-    const views = await this.#listRegistered(managementId, targets);
+    const views = await this.#listRegisteredClusters(managementId, targets);
     const round: Round = { managementId, views, admitted: new Map(), failures: [] };
     for (const target of targets)
       if (views.has(this.#getClusterName(target)))
-        this.#getAdmittedNames(round, target).add(this.#getClusterName(target));
+        this.#getClustersCountedInQuota(round, target).add(this.#getClusterName(target));
 
     const counts = { ready: 0, 'not-ready': 0 };
-    const orderedTargets = this.#order(targets);
+    const orderedTargets = this.#orderRoundRobinByNamespace(targets);
     const deferredUids = new Set(orderedTargets.map(({ metadata }) => metadata.uid!));
     await forEachConcurrently(orderedTargets, CONCURRENCY, async (target) => {
       const status = await this.#reconcile(target, round);
@@ -138,7 +138,7 @@ export class TargetReconciler {
     this.#registrar.retain(uids);
     this.#firstBackups.retain(uids);
     this.#budget.prune();
-    await this.#forgetUndeclared(round, declaredNames);
+    await this.#unregisterDeletedTargets(round, declaredNames);
     if (round.failures.length > 0) throw round.failures[0];
   }
 
@@ -146,14 +146,17 @@ export class TargetReconciler {
    * Lists the registered clusters. If the API has been unavailable for a minute, it sets the conditions of
    * all targets to Unknown.
    */
-  async #listRegistered(managementId: string, targets: readonly BackupTarget[]): Promise<Round['views']> {
+  async #listRegisteredClusters(
+    managementId: string,
+    targets: readonly BackupTarget[],
+  ): Promise<Round['views']> {
     try {
       const views = await this.#options.api.clusters({ ...DECLARED, [DECLARED_IN]: managementId });
       this.#apiReachedAt = performance.now();
       return new Map(views.map((view) => [view.name, view]));
     } catch (error) {
       if (performance.now() - this.#apiReachedAt > UNKNOWN_AFTER_MS) {
-        const message = `The etcd-kloset API is unavailable: ${classifyError(error, 'ApiFailed').message}`;
+        const message = `The etcd-kloset API is unavailable: ${toTargetProblem(error, 'ApiFailed').message}`;
         await forEachConcurrently(targets, CONCURRENCY, (target) =>
           this.#writeStatus(target, buildUnknownStatus(target, message)).catch(() => undefined),
         );
@@ -166,7 +169,7 @@ export class TargetReconciler {
    * Orders targets round-robin by namespace. Within a namespace, deferred targets come first, and then the
    * oldest.
    */
-  #order(targets: readonly BackupTarget[]): BackupTarget[] {
+  #orderRoundRobinByNamespace(targets: readonly BackupTarget[]): BackupTarget[] {
     const ranks = new Map([...this.#deferred].map((uid, rank) => [uid, rank]));
     const getTargetRank = ({ metadata }: BackupTarget): number => ranks.get(metadata.uid!) ?? ranks.size;
     const getCreationSortKey = ({ metadata }: BackupTarget): string =>
@@ -187,7 +190,7 @@ export class TargetReconciler {
     let problem: Problem | undefined;
     const isRestoring = this.#listPausedClusters()?.includes(cluster) === true;
     try {
-      const namespaceUid = await this.#identifyNamespace(target, view);
+      const namespaceUid = await this.#findNamespaceUid(target, view);
       const declaration = buildDeclaration(config, {
         management: management.name,
         managementId: round.managementId,
@@ -195,13 +198,13 @@ export class TargetReconciler {
         namespaceUid,
         isRestoring,
       });
-      this.#admit(round, target);
+      this.#admitWithinNamespaceQuota(round, target);
       if (view === undefined || (view.labels[TARGET_UID] ?? target.metadata.uid) !== target.metadata.uid) {
-        const rule = findRule(config.rules, {
+        const rule = requireMatchingRule(config.rules, {
           management: management.name,
           namespace: target.metadata.namespace!,
         });
-        await requireOwnName(this.#options.api, cluster, rule, namespaceUid);
+        await requireNameHasNoForeignBackups(this.#options.api, cluster, rule, namespaceUid);
       }
       const syncResult = await this.#registrar.sync(target, declaration, view);
       if (syncResult === undefined) return undefined;
@@ -209,7 +212,7 @@ export class TargetReconciler {
       if (target.spec.suspend !== true && !isRestoring)
         this.#probes.refresh(view, target.metadata.namespace!);
     } catch (error) {
-      problem = classifyError(error, 'ApiFailed');
+      problem = toTargetProblem(error, 'ApiFailed');
     }
     const probe = view && this.#probes.last(view);
     let firstBackup: TargetStatus['firstBackup'];
@@ -228,19 +231,19 @@ export class TargetReconciler {
    * quota was lowered.
    * @throws TargetProblem `NoRoom`
    */
-  #admit(round: Round, target: BackupTarget): void {
-    const admittedTargets = this.#getAdmittedNames(round, target);
+  #admitWithinNamespaceQuota(round: Round, target: BackupTarget): void {
+    const admittedClusterNames = this.#getClustersCountedInQuota(round, target);
     const quota = this.#getMaxClusters(target.metadata.namespace!);
-    if (!admittedTargets.has(this.#getClusterName(target)) && admittedTargets.size >= quota)
+    if (!admittedClusterNames.has(this.#getClusterName(target)) && admittedClusterNames.size >= quota)
       throw new TargetProblem(
         'NoRoom',
         `This namespace has reached its quota of ${quota} clusters. An administrator can raise maxClusters in controller.rules.`,
       );
-    admittedTargets.add(this.#getClusterName(target));
+    admittedClusterNames.add(this.#getClusterName(target));
   }
 
   /** Returns undefined if the controller's role is from an earlier release, and cannot read namespaces. */
-  async #identifyNamespace(
+  async #findNamespaceUid(
     { metadata }: BackupTarget,
     view: ClusterView | undefined,
   ): Promise<string | undefined> {
@@ -254,7 +257,7 @@ export class TargetReconciler {
       );
     } catch (error) {
       if (hasKubeStatus(error, 403)) return undefined;
-      throw classifyError(error, 'KubernetesFailed');
+      throw toTargetProblem(error, 'KubernetesFailed');
     }
   }
 
@@ -263,13 +266,13 @@ export class TargetReconciler {
     return listPausedClusters();
   }
 
-  #getAdmittedNames({ admitted }: Round, { metadata }: BackupTarget): Set<string> {
+  #getClustersCountedInQuota({ admitted }: Round, { metadata }: BackupTarget): Set<string> {
     const names = admitted.get(metadata.namespace!) ?? new Set();
     admitted.set(metadata.namespace!, names);
     return names;
   }
 
-  async #forgetUndeclared({ views, failures }: Round, declared: ReadonlySet<string>): Promise<void> {
+  async #unregisterDeletedTargets({ views, failures }: Round, declared: ReadonlySet<string>): Promise<void> {
     const { api, management, log } = this.#options;
     const undeclaredClusters = [...views.values()].filter(({ name }) => !declared.has(name));
     await forEachConcurrently(undeclaredClusters, CONCURRENCY, async (view) => {
@@ -289,7 +292,7 @@ export class TargetReconciler {
 
   #getMaxClusters(namespace: string): number {
     const { config, management } = this.#options;
-    return findRule(config.rules, { management: management.name, namespace }).maxClusters;
+    return requireMatchingRule(config.rules, { management: management.name, namespace }).maxClusters;
   }
 
   #getClusterName({ metadata }: BackupTarget): string {

@@ -1,4 +1,4 @@
-import { haveDifferentTargets, TARGET_UID } from '@etcd-kloset/platform';
+import { haveDifferentBackupTargets, TARGET_UID } from '@etcd-kloset/platform';
 import { type ClusterProbe, type ClusterView } from '../api/kloset-api.ts';
 import { formatWithAdvice } from '../errors.ts';
 import { type NewCondition, buildProgressCondition, withTransitionTimes } from '../resources/conditions.ts';
@@ -175,7 +175,7 @@ function buildProtectedCondition({ metadata }: BackupTarget, view: ClusterView |
   if (view === undefined)
     return { type, status: 'False', reason: 'NotRegistered', message: 'The cluster is not backed up.' };
   // Until this resource is registered, the problems are those of an earlier resource of the same name.
-  if (haveDifferentTargets(view.labels, { [TARGET_UID]: metadata.uid! }))
+  if (haveDifferentBackupTargets(view.labels, { [TARGET_UID]: metadata.uid! }))
     return {
       type,
       status: 'False',
@@ -200,8 +200,13 @@ function buildProtectedCondition({ metadata }: BackupTarget, view: ClusterView |
     return { type, status: 'False', reason: awaitsFollower ? 'Starting' : 'NoProvenBackup', message };
   // The API's summary is not used for a healthy cluster, because it contains the backup's age, which would change the
   // resource in every round.
-  const backup =
+  const backupDescription =
     newestProven === undefined ? `${newestSnapshot!.time} was imported` : `${newestProven.time} is verified`;
   // wording: released
-  return { type, status: 'True', reason: 'Proven', message: `The backup of ${backup}.${warnings}` };
+  return {
+    type,
+    status: 'True',
+    reason: 'Proven',
+    message: `The backup of ${backupDescription}.${warnings}`,
+  };
 }

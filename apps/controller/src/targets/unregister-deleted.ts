@@ -17,7 +17,7 @@ export async function unregisterIfDeleted(
 ): Promise<boolean> {
   // Ask Kubernetes directly: another replica may have registered a new BackupTarget that this replica's watch
   // has not delivered yet.
-  if (await resourceExists(management, name)) return false;
+  if (await backupTargetExists(management, name)) return false;
   // If a different Kubernetes cluster now answers at this address, a missing BackupTarget does not mean that
   // it was deleted.
   if ((await management.identifyNow()) !== labels[DECLARED_IN]) return false;
@@ -30,7 +30,7 @@ export async function unregisterIfDeleted(
   }
 }
 
-async function resourceExists(
+async function backupTargetExists(
   { kube, name: management }: ManagementCluster,
   cluster: string,
 ): Promise<boolean> {

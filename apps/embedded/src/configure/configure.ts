@@ -1,6 +1,6 @@
 import {
   type Configuration,
-  configurationFrom,
+  buildConfigurationFromObject,
   type ConfigurationInput,
   loadConfiguration,
 } from '@etcd-kloset/platform';
@@ -47,80 +47,81 @@ export async function buildConfiguration(
   state: StateFolder,
   env: NodeJS.ProcessEnv,
 ): Promise<Configured> {
-  const file = loadConfiguration(options.config, env);
+  const fileConfig = loadConfiguration(options.config, env);
   const optionStore = storeFromOptions(options);
-  if (optionStore !== undefined && GIVEN_STORE in file.stores) {
+  if (optionStore !== undefined && GIVEN_STORE in fileConfig.stores) {
     throw usageError(
       `The store from --store is named "${GIVEN_STORE}", but the configuration already has a store of that name.`,
     );
   }
-  const hasStore = optionStore !== undefined || Object.keys(file.stores).length > 0;
-  const ownStore = hasStore ? undefined : await openOrCreateDefaultStore(state);
-  const firstKey = file.api.keys.length > 0 ? undefined : await readOrCreateAdminKey(state);
-  const config = mergeOptions(file, options, {
+  const hasStore = optionStore !== undefined || Object.keys(fileConfig.stores).length > 0;
+  const defaultStore = hasStore ? undefined : await openOrCreateDefaultStore(state);
+  const generatedAdminKey = fileConfig.api.keys.length > 0 ? undefined : await readOrCreateAdminKey(state);
+  const config = mergeOptions(fileConfig, options, {
     ...(optionStore === undefined ? {} : { [GIVEN_STORE]: optionStore }),
-    ...(ownStore === undefined
+    ...(defaultStore === undefined
       ? {}
       : {
           [OWN_STORE]: {
-            url: ownStore.folder,
-            writerKeyFile: ownStore.writerKeyFile,
-            identityFile: ownStore.identityFile,
+            url: defaultStore.folder,
+            writerKeyFile: defaultStore.writerKeyFile,
+            identityFile: defaultStore.identityFile,
             retentionFor: RETENTION_POLICIES,
           },
         }),
   });
-  const keys = firstKey === undefined ? config.api.keys : [firstKey.config];
-  const isUnsigned =
-    file.definitions.signingKeyFile === undefined && file.definitions.publicKeyFile === undefined;
+  const keys = generatedAdminKey === undefined ? config.api.keys : [generatedAdminKey.config];
+  const hasNoDefinitionKeys =
+    fileConfig.definitions.signingKeyFile === undefined && fileConfig.definitions.publicKeyFile === undefined;
   const definitions =
-    ownStore !== undefined && isUnsigned
-      ? { ...file.definitions, ...(await readOrCreateDefinitionKeys(state, ownStore)) }
-      : file.definitions;
-  const formerKey = firstKey === undefined ? await findReplacedAdminKey(state, keys) : undefined;
+    defaultStore !== undefined && hasNoDefinitionKeys
+      ? { ...fileConfig.definitions, ...(await readOrCreateDefinitionKeys(state, defaultStore)) }
+      : fileConfig.definitions;
+  const replacedAdminKey =
+    generatedAdminKey === undefined ? await findReplacedAdminKey(state, keys) : undefined;
   return {
     config: { ...config, definitions, api: { ...config.api, keys } },
-    ownStore,
-    firstKey,
-    formerKey,
+    ownStore: defaultStore,
+    firstKey: generatedAdminKey,
+    formerKey: replacedAdminKey,
   };
 }
 
 type StoresInput = NonNullable<ConfigurationInput['stores']>;
 
 /** Validates the additions from the command line like the file, and merges them into it. */
-function mergeOptions(file: Configuration, options: Options, added: StoresInput): Configuration {
+function mergeOptions(fileConfig: Configuration, options: Options, addedStores: StoresInput): Configuration {
   const stores: StoresInput = {
-    ...Object.fromEntries(Object.values(file.stores).map(({ name, url }) => [name, { url }])),
-    ...added,
+    ...Object.fromEntries(Object.values(fileConfig.stores).map(({ name, url }) => [name, { url }])),
+    ...addedStores,
   };
   const cluster = clusterFromOptions(
     options,
-    chooseClusterStore(options, Object.keys(added), Object.keys(stores)),
+    chooseClusterStore(options, Object.keys(addedStores), Object.keys(stores)),
   );
-  if (cluster !== undefined && cluster.name in file.clusters) {
+  if (cluster !== undefined && cluster.name in fileConfig.clusters) {
     throw usageError(`The configuration has a cluster ${JSON.stringify(cluster.name)} already.`);
   }
-  const extraConfiguration = configurationFrom({
+  const extraConfiguration = buildConfigurationFromObject({
     stores,
     clusters: cluster === undefined ? {} : { [cluster.name]: cluster.cluster },
   });
   return {
-    ...file,
+    ...fileConfig,
     // The file's stores take precedence, because `extraConfiguration` has only their URLs, which were needed for validation.
-    stores: { ...extraConfiguration.stores, ...file.stores },
-    clusters: { ...file.clusters, ...extraConfiguration.clusters },
-    api: { ...file.api, listen: parseListen(options) ?? file.api.listen },
+    stores: { ...extraConfiguration.stores, ...fileConfig.stores },
+    clusters: { ...fileConfig.clusters, ...extraConfiguration.clusters },
+    api: { ...fileConfig.api, listen: parseListen(options) ?? fileConfig.api.listen },
   };
 }
 
 /** The store for `--cluster`: the added store, or else the only configured one. */
 function chooseClusterStore(
   options: Options,
-  added: readonly string[],
+  addedStores: readonly string[],
   allStores: readonly string[],
 ): string {
-  const [store, ...otherStores] = added.length > 0 ? added : allStores;
+  const [store, ...otherStores] = addedStores.length > 0 ? addedStores : allStores;
   if (otherStores.length > 0 && options.cluster !== undefined) {
     throw usageError(
       '--cluster is ambiguous, because there are several stores.',

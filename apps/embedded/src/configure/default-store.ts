@@ -8,7 +8,7 @@ import {
   issueWriterCredential,
   KEY_FOLDER,
   keyFileName,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
   openStore,
   readIdentityFile,
   STORE_FILE,
@@ -89,5 +89,5 @@ async function readOrCreateRecipient(identityFile: string, store: string): Promi
 export async function openMasterKeys(storage: Storage, identityFile: string): Promise<MasterBundle> {
   const store = await openStore(storage);
   const { identities } = await readIdentityFile(identityFile);
-  return openOwnerKeys(store, { identities, passphrases: [] });
+  return decryptMasterKeysAsOwner(store, { identities, passphrases: [] });
 }

@@ -4,7 +4,7 @@ import { open, readFile } from 'node:fs/promises';
 import { openCredentialFile, openStore, writePublicFile, writeSecretFile } from '@etcd-kloset/kloset';
 import { type ApiKeyConfig, type Configuration, hashApiKey, newApiKey } from '@etcd-kloset/platform';
 import {
-  newDefinitionKeys,
+  generateDefinitionKeyPair,
   signDefinition,
   parseSigningKey,
   listUnsignedDefinitions,
@@ -85,7 +85,8 @@ export async function readOrCreateDefinitionKeys(
   const publicKeyFile = state.file('signing.key.pub');
   // The public key is written last, so its presence means that the setup is complete.
   if (existsSync(publicKeyFile)) return { signingKeyFile, publicKeyFile };
-  if (!existsSync(signingKeyFile)) await writeSecretFile(signingKeyFile, newDefinitionKeys().signingKey);
+  if (!existsSync(signingKeyFile))
+    await writeSecretFile(signingKeyFile, generateDefinitionKeyPair().signingKey);
   const key = parseSigningKey(await readFile(signingKeyFile, 'utf8'));
   const publicKey = createPublicKey(key);
   const storage = await openStorageWithRetry(ownStore.folder);

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { pollUntil } from '@etcd-kloset/timing';
 import { EmbeddedError } from '../errors.ts';
 import { isPortFree } from '../redis/embedded-redis.ts';
-import { terminateWithParent } from '../redis/redis-process.ts';
+import { terminateWhenThisProcessExits } from '../redis/redis-process.ts';
 import { type Change } from './simulated-kubernetes.ts';
 
 /** The ports of one member. */
@@ -42,7 +42,7 @@ export async function startDemoEtcd(folder: string, ports: readonly Ports[]): Pr
   const initialCluster = ports.map((each, index) => `${getMemberName(index)}=${buildPeerUrl(each)}`).join();
   const endpoints = listEndpoints(ports);
   const members = ports.map((each, index) => {
-    const log = openSync(path.join(folder, `${getMemberName(index)}.log`), 'a', 0o600);
+    const logFd = openSync(path.join(folder, `${getMemberName(index)}.log`), 'a', 0o600);
     const child = spawn(
       'etcd',
       [
@@ -53,13 +53,13 @@ export async function startDemoEtcd(folder: string, ports: readonly Ports[]): Pr
         // The cluster is mostly idle, so slow heartbeats save CPU time.
         ...['--heartbeat-interval', '500', '--election-timeout', '5000'],
       ],
-      { cwd: folder, detached: true, stdio: ['ignore', log, log] },
+      { cwd: folder, detached: true, stdio: ['ignore', logFd, logFd] },
     );
-    closeSync(log);
-    const failure = new Promise<Error>((resolve) => void child.once('error', resolve));
-    const release = child.pid === undefined ? undefined : terminateWithParent(child.pid);
-    child.once('exit', () => release?.());
-    return { child, failure };
+    closeSync(logFd);
+    const spawnError = new Promise<Error>((resolve) => void child.once('error', resolve));
+    const cancelTermination = child.pid === undefined ? undefined : terminateWhenThisProcessExits(child.pid);
+    child.once('exit', () => cancelTermination?.());
+    return { child, failure: spawnError };
   });
   const stop = async (): Promise<void> => {
     await Promise.all(
@@ -75,7 +75,7 @@ export async function startDemoEtcd(folder: string, ports: readonly Ports[]): Pr
   };
   try {
     const deadline = Date.now() + START_TIMEOUT_MS;
-    for (const [index, { child, failure }] of members.entries()) {
+    for (const [index, { child, failure: spawnError }] of members.entries()) {
       const throwStartError = (): never => {
         throw etcdStartError(
           `An etcd member of the demo did not start. See ${folder}/${getMemberName(index)}.log`,
@@ -83,7 +83,7 @@ export async function startDemoEtcd(folder: string, ports: readonly Ports[]): Pr
       };
       const hasStarted = async (): Promise<boolean> => {
         if (await isHealthy(endpoints[index]!)) return true;
-        if (child.pid === undefined) throw etcdMissingError(await failure);
+        if (child.pid === undefined) throw etcdMissingError(await spawnError);
         if (child.exitCode !== null || child.signalCode !== null) throwStartError();
         return false;
       };
@@ -105,7 +105,7 @@ export async function startDemoEtcd(folder: string, ports: readonly Ports[]): Pr
  *
  * @returns the revision after each batch
  */
-export async function writeChanges(
+export async function writeChangesAndCompact(
   endpoint: string,
   batches: readonly (readonly Change[])[],
 ): Promise<number[]> {
@@ -118,14 +118,14 @@ export async function writeChanges(
     let revision = initialRevision;
     for (const changes of batches) {
       for (let index = 0; index < changes.length; index += OPERATIONS_PER_TRANSACTION) {
-        const success = changes
+        const operations = changes
           .slice(index, index + OPERATIONS_PER_TRANSACTION)
           .map(([key, value]) =>
             value === undefined
               ? { request_delete_range: { key: Buffer.from(key) } }
               : { request_put: { key: Buffer.from(key), value: Buffer.from(value) } },
           );
-        revision = Number((await etcd.kv.txn({ success })).header.revision);
+        revision = Number((await etcd.kv.txn({ success: operations })).header.revision);
       }
       revisions.push(revision);
     }

@@ -13,7 +13,7 @@ import { EmbeddedError } from '../errors.ts';
 import { findFreePort } from '../redis/embedded-redis.ts';
 import { type StateFolder } from '../state/state-folder.ts';
 import { CLUSTERS, MINUTE, RETENTION } from './clusters.ts';
-import { fillHistory } from './fill-history.ts';
+import { simulateBackupHistory } from './fill-history.ts';
 import { listEndpoints, type DemoEtcd, type Ports, startDemoEtcd } from './demo-etcd.ts';
 import { type DailySizes, recordDailySizes, type RedisHandle } from '@etcd-kloset/jobs/internal';
 
@@ -44,7 +44,7 @@ const READER = 'reader-key';
 export async function startDemo(state: StateFolder, note: (sentence: string) => void): Promise<Demo> {
   let demoState = await readDemoState(state);
   const isNew = demoState?.isFilled !== true;
-  if (isNew) demoState = await resetFolder(state);
+  if (isNew) demoState = await resetFolderAndChoosePorts(state);
   const { ports } = demoState!;
   const runningEtcds: DemoEtcd[] = [];
   let sizes: readonly DailySizes[] = [];
@@ -64,9 +64,14 @@ export async function startDemo(state: StateFolder, note: (sentence: string) => 
       note(
         `Creating several weeks of backups for ${allClusters.length} clusters in ${state.path}. This takes a minute or two, and only on the first start.`,
       );
-      const ownStore = await createStores(state, ports);
+      const ownStore = await createStoreKeysAndConfig(state, ports);
       const { stores } = loadConfiguration(state.file(CONFIG), {});
-      sizes = await fillHistory({ stores }, ownStore, (name) => listEndpoints(ports[name]!)[0]!, note);
+      sizes = await simulateBackupHistory(
+        { stores },
+        ownStore,
+        (name) => listEndpoints(ports[name]!)[0]!,
+        note,
+      );
       for (const { etcd, stopped } of allClusters) if (stopped === true) await etcd?.stop();
       await writeDemoState(state, { ports, isFilled: true });
     }
@@ -76,7 +81,7 @@ export async function startDemo(state: StateFolder, note: (sentence: string) => 
   }
   const seedAfterStartup = async (address: string, redis: RedisHandle): Promise<string> => {
     for (const day of sizes) await recordDailySizes(redis, 'main', day);
-    return startFirstBackups(state, address, isNew);
+    return startBackupsAndFormatWelcome(state, address, isNew);
   };
   return { config: state.file(CONFIG), begin: seedAfterStartup, stop };
 }
@@ -85,7 +90,7 @@ export async function startDemo(state: StateFolder, note: (sentence: string) => 
  * Clears the partial history of an interrupted start, and chooses ports. It refuses a folder that is not a
  * demo's, so that a mistyped path loses nothing.
  */
-async function resetFolder(state: StateFolder): Promise<DemoState> {
+async function resetFolderAndChoosePorts(state: StateFolder): Promise<DemoState> {
   const names = (await readdir(state.path)).filter((name) => !/^lock\b/.test(name));
   if (names.length > 0 && !names.includes(STATE_FILE)) {
     throw new EmbeddedError(
@@ -131,7 +136,7 @@ async function writeDemoState(state: StateFolder, demoState: DemoState): Promise
  * Creates the store, the keys and the configuration. The paths in the configuration are relative, so the
  * folder can be moved.
  */
-async function createStores(state: StateFolder, ports: DemoState['ports']): Promise<OwnStore> {
+async function createStoreKeysAndConfig(state: StateFolder, ports: DemoState['ports']): Promise<OwnStore> {
   const ownStore = await openOrCreateDefaultStore(state);
   const toRelativePath = (file: string | undefined): string | undefined =>
     file && path.relative(state.path, file);
@@ -181,7 +186,11 @@ async function createStores(state: StateFolder, ports: DemoState['ports']): Prom
 }
 
 /** Requests a backup of every cluster that is not paused, so that the stopped one shows a failure. Returns the welcome text. */
-async function startFirstBackups(state: StateFolder, address: string, isNew: boolean): Promise<string> {
+async function startBackupsAndFormatWelcome(
+  state: StateFolder,
+  address: string,
+  isNew: boolean,
+): Promise<string> {
   const [admin, reader] = await Promise.all(
     [ADMIN, READER].map(async (name) => (await readFile(state.file(name), 'utf8')).trim()),
   );

@@ -16,7 +16,7 @@ import { type ObjectInfo, openStorage, type Storage, wrapStorage } from '@etcd-k
 import { openMasterKeys, type OwnStore } from '../configure/default-store.ts';
 import { CLUSTERS, type DemoCluster, MINUTE, BACKUP_HOURS } from './clusters.ts';
 import { SimulatedKubernetes } from './simulated-kubernetes.ts';
-import { writeChanges } from './demo-etcd.ts';
+import { writeChangesAndCompact } from './demo-etcd.ts';
 import { type DailySizes } from '@etcd-kloset/jobs/internal';
 import { simulateChangeLog } from './simulate-change-log.ts';
 
@@ -43,7 +43,7 @@ function createClockStartingAt(start: number): Clock {
  * @param findEndpoint returns the etcd endpoint of a cluster
  * @returns the size of the store on each day that has a backup
  */
-export async function fillHistory(
+export async function simulateBackupHistory(
   { stores }: Pick<Configuration, 'stores'>,
   { folder, identityFile }: OwnStore,
   findEndpoint: (cluster: string) => string,
@@ -54,9 +54,10 @@ export async function fillHistory(
   try {
     const ring = createOwnerRing(await openMasterKeys(storage, identityFile));
     const tools = await findDrillTools();
-    const minute = MINUTE * 60_000;
+    const scheduleOffsetMs = MINUTE * 60_000;
     const startedAt = Date.now();
-    const end = Math.floor((startedAt - minute) / HOUR_MS) * HOUR_MS + minute;
+    const newestBackupTimeMs =
+      Math.floor((startedAt - scheduleOffsetMs) / HOUR_MS) * HOUR_MS + scheduleOffsetMs;
     const [firstBackupHour] = BACKUP_HOURS;
     const simulations = Object.entries(CLUSTERS).map(([name, cluster]) => ({
       name,
@@ -64,22 +65,22 @@ export async function fillHistory(
       kubernetes: new SimulatedKubernetes(
         name,
         cluster.apps,
-        new Date(end - (firstBackupHour! + 1) * HOUR_MS),
+        new Date(newestBackupTimeMs - (firstBackupHour! + 1) * HOUR_MS),
       ),
     }));
     const simulateHours = async (hours: readonly number[]): Promise<void> =>
       forEachConcurrently(simulations, { atOnce: CONCURRENCY }, async ({ name, cluster, kubernetes }) => {
         const endpoint = findEndpoint(name);
-        const { lastBackupHoursAgo: lastBackup = 0, labels, deletedNamespace } = cluster;
-        for (const hoursAgo of hours.filter((each) => each >= lastBackup)) {
-          const time = end - hoursAgo * HOUR_MS;
+        const { lastBackupHoursAgo = 0, labels, deletedNamespace } = cluster;
+        for (const hoursAgo of hours.filter((each) => each >= lastBackupHoursAgo)) {
+          const time = newestBackupTimeMs - hoursAgo * HOUR_MS;
           const now = createClockStartingAt(time);
           const hasChangeLog = deletedNamespace !== undefined && hoursAgo <= CHANGE_LOG_HOURS;
           // Within the change log, all writes are made minute by minute, after the previous snapshot.
           if (!hasChangeLog || hoursAgo === CHANGE_LOG_HOURS) {
             kubernetes.advanceTo(now());
             for (const { apply } of listIncidentsAtHour(cluster, hoursAgo)) apply(kubernetes);
-            await writeChanges(endpoint, [kubernetes.takeChanges()]);
+            await writeChangesAndCompact(endpoint, [kubernetes.takeChanges()]);
           }
           const store = await openStore(backdateStorage(storage, folder, now));
           const connection = { endpoints: [endpoint] };
@@ -101,7 +102,7 @@ export async function fillHistory(
                 ),
             });
           }
-          if (hoursAgo !== Math.max(DRILL_HOURS, lastBackup)) continue;
+          if (hoursAgo !== Math.max(DRILL_HOURS, lastBackupHoursAgo)) continue;
           const { probe } = cluster;
           // Concurrent drills in one folder would warn about each other's files.
           const temporaryFolder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-demo-'));

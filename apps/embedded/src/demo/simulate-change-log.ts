@@ -1,7 +1,7 @@
 import { PendingSegment, convertWatchEventsToRows } from '@etcd-kloset/change-log';
 import { connectEtcd } from '@etcd-kloset/etcd';
 import { type Cluster, findEndCheckpoint, putSegment, type SnapshotSummary } from '@etcd-kloset/kloset';
-import { writeChanges } from './demo-etcd.ts';
+import { writeChangesAndCompact } from './demo-etcd.ts';
 import { type SimulatedKubernetes } from './simulated-kubernetes.ts';
 
 interface Simulation {
@@ -36,7 +36,7 @@ export async function simulateChangeLog({
     if (time >= deletion.at) kubernetes.deleteNamespace(deletion.namespace);
     return kubernetes.takeChanges();
   });
-  const revisions = await writeChanges(endpoint, batches);
+  const revisions = await writeChangesAndCompact(endpoint, batches);
   const client = await connectEtcd({ endpoints: [endpoint] });
   try {
     const position = { etcdCluster: base.etcd.clusterId!, revision: base.revision };

@@ -45,7 +45,7 @@ export class SimulatedKubernetes {
     }
     const appsByNamespace = { 'kube-system': ['coredns', 'metrics-server'], ...apps };
     for (const [namespace, names] of Object.entries(appsByNamespace))
-      for (const name of names) this.#install(namespace, name);
+      for (const name of names) this.#installApp(namespace, name);
   }
 
   /** Returns the changes since the previous call. */
@@ -84,7 +84,7 @@ export class SimulatedKubernetes {
     const isInNamespace = (key: string): boolean =>
       key.includes(`/${namespace}/`) || key.endsWith(`/namespaces/${namespace}`);
     for (const key of [...this.#keys.keys()].filter(isInNamespace)) this.#delete(key);
-    for (const [index, app] of this.#apps) if (app.namespace === namespace) this.#apps.delete(index);
+    for (const [appKey, app] of this.#apps) if (app.namespace === namespace) this.#apps.delete(appKey);
   }
 
   putConfigMap(namespace: string, name: string, data: Readonly<Record<string, string>>): void {
@@ -105,7 +105,7 @@ export class SimulatedKubernetes {
     }
   }
 
-  #install(namespace: string, name: string): void {
+  #installApp(namespace: string, name: string): void {
     const metadata = { name, namespace, labels: { app: name } };
     const settings = {
       LOG_LEVEL: 'info',
@@ -153,8 +153,9 @@ export class SimulatedKubernetes {
       },
     );
     this.#storeHelmRelease(namespace, name, release + 1, image);
-    const pods = `/registry/pods/${namespace}/${name}-`;
-    for (const key of [...this.#keys.keys()].filter((each) => each.startsWith(pods))) this.#delete(key);
+    const podKeyPrefix = `/registry/pods/${namespace}/${name}-`;
+    for (const key of [...this.#keys.keys()].filter((each) => each.startsWith(podKeyPrefix)))
+      this.#delete(key);
     for (let replica = 0; replica < REPLICAS; replica++) {
       const pod = `${name}-${this.#generateRandomHex(10)}`;
       const nodeName = NODES[Math.floor(this.#random() * NODES.length)]!;
@@ -195,7 +196,7 @@ export class SimulatedKubernetes {
     if (version > 10) this.#delete(`/registry/${releaseKey(version - 10)}`);
   }
 
-  #emitEvent(namespace: string, pod: string, reason: string, message: string, hours = 1): void {
+  #emitEvent(namespace: string, pod: string, reason: string, message: string, ttlMultiplier = 1): void {
     const name = `${pod}.${this.#generateRandomHex(16)}`;
     const time = this.#now.toISOString();
     const key = this.#putObject(
@@ -214,11 +215,17 @@ export class SimulatedKubernetes {
         count: 1,
       },
     );
-    this.#events.push({ key, until: +this.#now + hours * EVENT_TTL_MS });
+    this.#events.push({ key, until: +this.#now + ttlMultiplier * EVENT_TTL_MS });
   }
 
-  #putObject(place: string, apiVersion: string, kind: string, metadata: Metadata, fields: object): string {
-    const key = `/registry/${place}`;
+  #putObject(
+    registryPath: string,
+    apiVersion: string,
+    kind: string,
+    metadata: Metadata,
+    fields: object,
+  ): string {
+    const key = `/registry/${registryPath}`;
     const creationTimestamp = this.#keys.get(key) ?? this.#now.toISOString().replace(/\.\d+/, '');
     this.#keys.set(key, creationTimestamp);
     const uid = createHash('sha256')

@@ -90,12 +90,12 @@ async function stopOrphanedRedis(state: StateFolder, note: (sentence: string) =>
   const redisRecord = await readRedisRecord(state);
   if (redisRecord === undefined || !isAlive(redisRecord.process)) return;
   note(`stopping the Redis left over from an earlier run, process ${redisRecord.process.pid}`);
-  const hasEnded = async (): Promise<boolean> => {
+  const tryShutDownOrphan = async (): Promise<boolean> => {
     // Repeat the command, because Redis rejects it while it loads its data.
     if (isAlive(redisRecord.process)) await requestShutdown(redisRecord);
     return !isAlive(redisRecord.process);
   };
-  await pollUntil(hasEnded, {
+  await pollUntil(tryShutDownOrphan, {
     intervalMs: 50,
     timeoutMs: END_LIMIT_MS,
     onTimeout: () => {
@@ -129,9 +129,9 @@ async function readRedisRecord(state: StateFolder): Promise<RedisRecord | undefi
   }
 }
 
-async function writeRedisRecord(state: StateFolder, noted: RedisRecord): Promise<void> {
+async function writeRedisRecord(state: StateFolder, redisRecord: RedisRecord): Promise<void> {
   const temporaryFile = state.file(`${NOTE}.new`);
-  await writeFile(temporaryFile, JSON.stringify(noted), { mode: 0o600 });
+  await writeFile(temporaryFile, JSON.stringify(redisRecord), { mode: 0o600 });
   await rename(temporaryFile, state.file(NOTE));
 }
 

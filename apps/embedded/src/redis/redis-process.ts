@@ -52,8 +52,8 @@ export async function startRedisProcess(
   child.on('error', () => undefined);
   child.stdin!.on('error', () => undefined);
   const exitPromise = once(child, 'exit').then(() => undefined);
-  const release = terminateWithParent(child.pid);
-  void exitPromise.then(release);
+  const cancelTermination = terminateWhenThisProcessExits(child.pid);
+  void exitPromise.then(cancelTermination);
   child.stdin!.end(formatRedisConfig(access));
   try {
     await waitUntilReady(child, access, folder);
@@ -130,7 +130,7 @@ async function startFailedError(folder: string, cause?: Error): Promise<Embedded
  *
  * @returns a function that cancels this, for use after the other process has exited
  */
-export function terminateWithParent(pid: number): () => void {
+export function terminateWhenThisProcessExits(pid: number): () => void {
   const shell = spawn('/bin/sh', ['-c', 'read -r done || kill -TERM "$1"', 'leash', String(pid)], {
     stdio: ['pipe', 'ignore', 'ignore'],
     // A separate process group does not receive Ctrl-C.

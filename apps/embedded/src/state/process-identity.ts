@@ -20,8 +20,8 @@ export function isAlive({ pid, began }: ProcessIdentity): boolean {
     // EPERM means that the process exists and belongs to another user.
     if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false;
   }
-  const now = readStartTime(pid);
-  return began === undefined || now === undefined || began === now;
+  const currentStartTime = readStartTime(pid);
+  return began === undefined || currentStartTime === undefined || began === currentStartTime;
 }
 
 function readStartTime(pid: number): string | undefined {

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { chmod, link, mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { chownRootFiles } from '@etcd-kloset/storage';
+import { chownRootFilesToFolderOwner } from '@etcd-kloset/storage';
 import { EmbeddedError } from '../errors.ts';
 import { identifyProcess, isAlive, type ProcessIdentity } from './process-identity.ts';
 
@@ -41,7 +41,7 @@ export async function openStateFolder(folder: string): Promise<StateFolder> {
       await rm(lock, { force: true });
       // Hand files that root created back to the folder's owner. After a failure, the next shutdown tries
       // again.
-      await chownRootFiles(folder).catch(() => undefined);
+      await chownRootFilesToFolderOwner(folder).catch(() => undefined);
     },
   };
 }

@@ -17,7 +17,7 @@ import {
 } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Job, type Worker } from 'bullmq';
-import { listServedTargets } from '../served-stores.ts';
+import { listServedReplicationTargets } from '../served-stores.ts';
 import { type CopyContext, replicateSnapshot } from './replicate-snapshot.ts';
 
 /** Processes the `copies.<kind>.<store>` queues. Each target has its own worker, so an unresponsive target does not block the others. */
@@ -47,7 +47,7 @@ export class CopyProcessor extends QueueProcessor {
 
   protected start(): Worker[] {
     const { config, log, redis } = this.boot;
-    return listServedTargets(config).map(({ name: store, kind }) => {
+    return listServedReplicationTargets(config).map(({ name: store, kind }) => {
       const queue = copiesQueue({ kind, store });
       log.info('Replicating snapshots into a store.', { store, queue });
       const worker = startQueueWorker<typeof queue, CopyResult>(

@@ -36,12 +36,12 @@ export async function replicateKeyFiles(
   try {
     const {
       carried: copiedKeyFiles,
-      onlyThere,
+      onlyThere: keyFilesOnlyInTarget,
       damaged: damagedKeyFiles,
     } = await copyKeyFiles(source, target, signal, keySelection);
     for (const keyFile of copiedKeyFiles)
       log.info('Copied a key file to a replication target.', { from, to, keyFile });
-    for (const keyFile of onlyThere)
+    for (const keyFile of keyFilesOnlyInTarget)
       warnOnce(
         'Only the target has this key file. If it was removed from the source on purpose, remove it from the target too.',
         {

@@ -7,7 +7,7 @@ import {
   type CopyResult,
   openQueue,
 } from '@etcd-kloset/jobs/internal';
-import { KEY_FOLDER, snapshotName } from '@etcd-kloset/kloset';
+import { KEY_FOLDER, snapshotRecordName } from '@etcd-kloset/kloset';
 import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { CopyFixture } from '../spec-support/copy-fixture.ts';
 import { replicateSnapshot } from './replicate-snapshot.ts';
@@ -123,7 +123,7 @@ await describeWith(tools, 'a replicated snapshot', ([program]) => {
 
   it('is not copied if it is corrupt, and neither is the corrupt object', async () => {
     const job = await bench.backUp();
-    await bench.corruptObject(snapshotName(job.folder, job.snapshot));
+    await bench.corruptObject(snapshotRecordName(job.folder, job.snapshot));
     await expect(copyToTarget(job)).rejects.toMatchObject({
       code: expect.stringMatching(/^object\./) as unknown,
     });
@@ -132,7 +132,7 @@ await describeWith(tools, 'a replicated snapshot', ([program]) => {
 
   it('does not fail its job if it no longer exists', async () => {
     const job = await bench.backUp();
-    await rm(path.join(bench.pathInFolder('main'), snapshotName(job.folder, job.snapshot)));
+    await rm(path.join(bench.pathInFolder('main'), snapshotRecordName(job.folder, job.snapshot)));
     const reported = (await bench.events()).length;
     expect(await copyToTarget(job)).toEqual({ outcome: 'gone', objects: 0, bytes: 0, present: 0 });
     expect(await bench.hasSnapshot('offsite', job)).toBe(false);

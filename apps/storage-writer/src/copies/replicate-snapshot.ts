@@ -7,7 +7,7 @@ import {
   recordArrival,
   type RedisHandle,
 } from '@etcd-kloset/jobs/internal';
-import { KlosetStoreError, snapshotName, type Store } from '@etcd-kloset/kloset';
+import { KlosetStoreError, snapshotRecordName, type Store } from '@etcd-kloset/kloset';
 import {
   getActiveTraceparent,
   type Configuration,
@@ -16,7 +16,7 @@ import {
   type Logger,
   type Metrics,
   resolveOutageDeadline,
-  outageError,
+  makeOutageRetryableUntil,
   PlatformError,
   type StorePool,
 } from '@etcd-kloset/platform';
@@ -79,7 +79,7 @@ async function copyToTarget(context: CopyContext, job: CopiesJob, signal: AbortS
       return { outcome: 'gone', objects: 0, bytes: 0, present: 0 };
     }
     if (!isStoreOutage(error)) throw error;
-    throw outageError(error, await resolveOutageDeadline(job, COPY_OUTAGE_MS));
+    throw makeOutageRetryableUntil(error, await resolveOutageDeadline(job, COPY_OUTAGE_MS));
   } finally {
     await progress.end();
   }
@@ -93,7 +93,7 @@ async function isSnapshotGone(
   signal: AbortSignal,
 ): Promise<boolean> {
   if (!(error instanceof KlosetStoreError) || error.code !== 'object.missing') return false;
-  return (await storage.stat(snapshotName(folder, snapshot), { signal })) === undefined;
+  return (await storage.stat(snapshotRecordName(folder, snapshot), { signal })) === undefined;
 }
 
 const REPORT_INTERVAL_MS = 1000;
@@ -106,11 +106,11 @@ function createProgressReporter(
   let lastReport: Promise<void> = Promise.resolve();
   let reportedAt = -Infinity;
   return {
-    observe: (now) => {
+    observe: (currentProgress) => {
       if (performance.now() - reportedAt < REPORT_INTERVAL_MS) return;
       reportedAt = performance.now();
       lastReport = lastReport
-        .then(() => job.updateProgress({ ...now }))
+        .then(() => job.updateProgress({ ...currentProgress }))
         // Progress reports must not fail a copy.
         .catch((error: unknown) => log.debug('Could not publish progress.', { error }));
     },

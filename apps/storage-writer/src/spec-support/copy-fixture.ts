@@ -17,13 +17,13 @@ import {
   keyFileName,
   openStore,
   createOwnerRing,
-  snapshotName,
+  snapshotRecordName,
   encryptMasterKeys,
 } from '@etcd-kloset/kloset';
 import { newStore } from '@etcd-kloset/kloset/testing';
 import {
   type ArrivedSnapshot,
-  configurationFrom,
+  buildConfigurationFromObject,
   createLogger,
   createStorePool,
   type Logger,
@@ -64,7 +64,7 @@ export class CopyFixture {
     this.#telemetry = parts.telemetry;
     this.#log = parts.log;
     this.#redis = connectRedis({ url: parts.server.url });
-    const { stores } = configurationFrom({
+    const { stores } = buildConfigurationFromObject({
       stores: {
         main: { url: this.pathInFolder('main'), replicateTo: ['offsite'] },
         offsite: { url: this.pathInFolder('offsite') },
@@ -138,7 +138,7 @@ export class CopyFixture {
 
   async hasSnapshot(name: string, { folder, snapshot }: CopyJob): Promise<boolean> {
     const { storage } = await this.stores.openWithoutKey(name);
-    return (await storage.stat(snapshotName(folder, snapshot))) !== undefined;
+    return (await storage.stat(snapshotRecordName(folder, snapshot))) !== undefined;
   }
 
   /** Writes other bytes over an object of the store `main`. */

@@ -6,7 +6,7 @@ import { connectRedis, type PutJob, type RedisHandle, Staging } from '@etcd-klos
 import { chunkName } from '@etcd-kloset/kloset';
 import { newStore } from '@etcd-kloset/kloset/testing';
 import {
-  configurationFrom,
+  buildConfigurationFromObject,
   createLogger,
   createStorePool,
   startTelemetry,
@@ -58,7 +58,7 @@ export class PutFixture {
     const url = path.join(folder, 'store');
     const storage = await openStorage(url, { create: true });
     await newStore(storage);
-    const { stores } = configurationFrom({ stores: { main: { url } } });
+    const { stores } = buildConfigurationFromObject({ stores: { main: { url } } });
     const log = createLogger({ service: 'test', level: 'error' });
     return new PutFixture(
       folder,

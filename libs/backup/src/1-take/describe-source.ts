@@ -9,12 +9,12 @@ export async function describeSourceCluster(
   ranked: readonly RankedMember[],
 ): Promise<SnapshotSummary['etcd']> {
   // The Raft index is taken from the leader. Any other member may be behind, which would look like a rollback.
-  const leader = ranked.find(
+  const leaderStatus = ranked.find(
     ({ member: { id }, status: memberStatus }) => memberStatus?.leader === id,
   )?.status;
   return {
     clusterId: client.clusterId,
-    raftIndex: leader && Number(leader.raftIndex),
+    raftIndex: leaderStatus && Number(leaderStatus.raftIndex),
     member: getMemberLabel(member),
     memberId: member.id,
     endpoint: status?.endpoint,

@@ -22,18 +22,18 @@ const OTHER_KEYS = 'other keys';
 /**
  * Estimates which key prefixes fill a database, with their old versions. It reads the rows at evenly spaced byte positions.
  *
- * @param spool the file that contains the rows
+ * @param spoolFd the file that contains the rows
  * @param kubernetesPrefixes the key prefixes of the API servers, each with a slash at both ends
  */
 export function estimateLargestPrefixes(
   rows: RowSequence,
-  spool: number,
+  spoolFd: number,
   kubernetesPrefixes: readonly string[],
 ): NonNullable<DatabaseUsage['largestPrefixes']> {
   let totalBytes = 0;
   for (const { count, u32 } of rows.batches())
     for (let row = 0; row < count; row++) totalBytes += u32[row * ROW_U32 + LENGTH]!;
-  const step = Math.ceil(totalBytes / SAMPLES);
+  const bytesPerSample = Math.ceil(totalBytes / SAMPLES);
   const sizes = new Map<string, number>();
   const buffer = Buffer.alloc(KEY_BYTES);
   const keyBounds = { keyStart: 0, keyEnd: 0 };
@@ -41,16 +41,17 @@ export function estimateLargestPrefixes(
   for (const { count, u32, f64 } of rows.batches())
     for (let row = 0; row < count; row++) {
       const length = u32[row * ROW_U32 + LENGTH]!;
-      const samples = Math.floor((position + length) / step) - Math.floor(position / step);
+      const samples =
+        Math.floor((position + length) / bytesPerSample) - Math.floor(position / bytesPerSample);
       position += length;
       if (samples === 0) continue;
-      const end = readSync(spool, buffer, 0, Math.min(length, KEY_BYTES), f64[row * ROW_F64 + LOCATION]!);
+      const end = readSync(spoolFd, buffer, 0, Math.min(length, KEY_BYTES), f64[row * ROW_F64 + LOCATION]!);
       const start = u32[row * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
       const key = findUserKey(buffer, start, end, keyBounds)
         ? buffer.toString('latin1', keyBounds.keyStart, keyBounds.keyEnd)
         : '';
-      const prefix = findPrefix(key, kubernetesPrefixes);
-      sizes.set(prefix, (sizes.get(prefix) ?? 0) + samples * step);
+      const prefix = truncateKeyToReportedPrefix(key, kubernetesPrefixes);
+      sizes.set(prefix, (sizes.get(prefix) ?? 0) + samples * bytesPerSample);
     }
   return Array.from(sizes, ([prefix, bytes]) => ({ prefix, bytes }))
     .sort((a, b) => b.bytes - a.bytes)
@@ -61,7 +62,7 @@ export function estimateLargestPrefixes(
  * Anyone with a writer key can read the reported prefix, so it ends after the Kubernetes resource type, or else after
  * the first path component.
  */
-function findPrefix(key: string, kubernetesPrefixes: readonly string[]): string {
+function truncateKeyToReportedPrefix(key: string, kubernetesPrefixes: readonly string[]): string {
   const root = kubernetesPrefixes.findLast((prefix) => key.startsWith(prefix));
   if (root === undefined) return /^\/?[\w.-]{1,63}\//.exec(key)?.[0] ?? OTHER_KEYS;
   const resource = /^(?:[\w-]+\.[\w.-]{1,253}\/)?[\w-]{1,63}\//.exec(key.slice(root.length))?.[0];

@@ -12,32 +12,32 @@ const POLL_MS = 50;
  * Checks that a member has reached the cluster's revision before its database is read. A member that is
  * behind gets a short time to catch up.
  *
- * @param atLeast the cluster's revision according to a quorum, or undefined without a quorum
+ * @param quorumRevision the cluster's revision according to a quorum, or undefined without a quorum
  * @throws SnapshotOperationError `backup.behind`; EtcdError
  */
 export async function requireCaughtUp(
   client: Pick<EtcdClient, 'status'>,
   { member, status }: RankedMember,
-  atLeast: bigint | undefined,
+  quorumRevision: bigint | undefined,
   { note }: Observer,
 ): Promise<void> {
   let revision = status?.revision ?? 0n;
-  if (atLeast === undefined || revision >= atLeast) return;
+  if (quorumRevision === undefined || revision >= quorumRevision) return;
   const name = member.name === '' ? member.id : member.name;
-  const end = Date.now() + CATCH_UP_MS;
+  const deadlineMs = Date.now() + CATCH_UP_MS;
   let isLagReported = false;
   const hasCaughtUp = async (): Promise<boolean> => {
     const newStatus = await withTimeoutOr(
       client.status(member),
-      Math.max(0, end - Date.now()),
+      Math.max(0, deadlineMs - Date.now()),
       () => undefined,
     );
     revision = newStatus?.revision ?? revision;
-    if (revision >= atLeast) return true;
-    if (newStatus === undefined || Date.now() > end) {
+    if (revision >= quorumRevision) return true;
+    if (newStatus === undefined || Date.now() > deadlineMs) {
       throw new SnapshotOperationError(
         'backup.behind',
-        `member ${name} is behind: it is at revision ${revision.toString()}, the cluster was already at ${atLeast.toString()}`,
+        `member ${name} is behind: it is at revision ${revision.toString()}, the cluster was already at ${quorumRevision.toString()}`,
         { advice: 'Check the disk, network and load of this member.', retryable: true },
       );
     }

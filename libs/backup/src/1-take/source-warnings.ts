@@ -37,10 +37,14 @@ export function warnIfOtherCluster(
   { revision }: Compared,
 ): void {
   const previousClusterId = parent?.etcd.clusterId;
-  const now = facts.etcd.clusterId;
-  if (previousClusterId !== undefined && now !== undefined && previousClusterId !== now) {
+  const currentClusterId = facts.etcd.clusterId;
+  if (
+    previousClusterId !== undefined &&
+    currentClusterId !== undefined &&
+    previousClusterId !== currentClusterId
+  ) {
     warn?.(
-      `the cluster ${facts.clusterName} has a different id than in the previous snapshot (it was ${previousClusterId} and is now ${now}): it was restored or rebuilt, or this is another cluster`,
+      `the cluster ${facts.clusterName} has a different id than in the previous snapshot (it was ${previousClusterId} and is now ${currentClusterId}): it was restored or rebuilt, or this is another cluster`,
     );
   }
   if (parent?.source === 'cluster' && facts.source === 'cluster' && revision < parent.revision) {

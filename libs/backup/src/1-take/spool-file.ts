@@ -2,7 +2,7 @@ import { accessSync, close, constants, openSync, read, readFileSync, statfsSync,
 import { tmpdir } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { openPrivateFile } from '@etcd-kloset/mvcc';
+import { openAnonymousTempFile } from '@etcd-kloset/mvcc';
 
 const [closeFile, readFile, writeFile] = [promisify(close), promisify(read), promisify(write)];
 
@@ -19,12 +19,12 @@ const TMPFS = 0x01021994;
  * Chooses the default folder for a spool file of this size: shared memory if plenty is free, because it never
  * waits for other programs' disk writes, and otherwise the temporary folder.
  */
-export function chooseSpoolFolder(bytes: number, memory = '/dev/shm'): string {
+export function chooseSpoolFolder(bytes: number, sharedMemoryFolder = '/dev/shm'): string {
   try {
-    accessSync(memory, constants.W_OK);
-    const { bavail, bsize } = statfsSync(memory);
+    accessSync(sharedMemoryFolder, constants.W_OK);
+    const { bavail, bsize } = statfsSync(sharedMemoryFolder);
     const freeBytes = Math.min(bavail * bsize, process.availableMemory());
-    return bytes <= freeBytes * MEMORY_SHARE ? memory : tmpdir();
+    return bytes <= freeBytes * MEMORY_SHARE ? sharedMemoryFolder : tmpdir();
   } catch {
     return tmpdir();
   }
@@ -66,8 +66,8 @@ export class SpoolFile {
     this.#late = setTimeout(() => void this.#flushCachedBytes(), cache.keepsMs).unref();
   }
 
-  static open(folder: string, cache: PageCache = choosePageCache(folder)): SpoolFile {
-    return new SpoolFile(openPrivateFile(folder), cache);
+  static open(folder: string, cache: PageCache = choosePageCacheLimits(folder)): SpoolFile {
+    return new SpoolFile(openAnonymousTempFile(folder), cache);
   }
 
   /** Writes the next bytes. The caller must not modify them until the promise resolves. */
@@ -89,7 +89,10 @@ export class SpoolFile {
       return;
     }
     for (let offset = 0; offset < bytes.length; offset += PIECE_BYTES)
-      await this.#writePiece(() => bytes.subarray(offset, offset + PIECE_BYTES), position + offset);
+      await this.#writePieceToDiskThrottled(
+        () => bytes.subarray(offset, offset + PIECE_BYTES),
+        position + offset,
+      );
   }
 
   /** Closes the file, dropping writes that have not started. It is safe to call more than once. */
@@ -106,7 +109,7 @@ export class SpoolFile {
   }
 
   /** Writes one piece to disk. Pieces from all callers are serialised. */
-  #writePiece(piece: () => Uint8Array | Promise<Uint8Array>, position: number): Promise<void> {
+  #writePieceToDiskThrottled(piece: () => Uint8Array | Promise<Uint8Array>, position: number): Promise<void> {
     this.#turn = this.#turn.then(async () => {
       if (this.#isClosed) return;
       const startedAt = performance.now();
@@ -130,7 +133,7 @@ export class SpoolFile {
         return piece.subarray(0, bytesRead);
       };
       // Ignore disk errors here. Every later read of the file is verified, and reports them.
-      await this.#writePiece(rereadPiece, offset).catch(() => undefined);
+      await this.#writePieceToDiskThrottled(rereadPiece, offset).catch(() => undefined);
     }
   }
 }
@@ -156,16 +159,16 @@ async function writeAll(descriptor: number, bytes: Uint8Array, position: number)
   }
 }
 
-function choosePageCache(folder: string): PageCache {
-  const isMemory = statfsSync(folder).type === TMPFS;
-  return isMemory ? { canHold: () => true, keepsMs: 2 ** 31 - 1 } : createSystemPageCache();
+function choosePageCacheLimits(folder: string): PageCache {
+  const isTmpfs = statfsSync(folder).type === TMPFS;
+  return isTmpfs ? { canHold: () => true, keepsMs: 2 ** 31 - 1 } : readSystemPageCacheLimits();
 }
 
 /**
  * By default, Linux starts writing back when a tenth of the memory (or of a container's limit) is dirty, or
  * after 30 s.
  */
-function createSystemPageCache(): PageCache {
+function readSystemPageCacheLimits(): PageCache {
   const limit = process.constrainedMemory();
   const ratio = readProcNumber('/proc/sys/vm/dirty_background_ratio') ?? 10;
   const maxFileBytes = limit > 0 ? (limit * ratio * DIRTY_PAGE_SHARE) / 100 : Infinity;

@@ -71,9 +71,9 @@ export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<T
       note?.(`reading member ${getMemberLabel(source.member)} at ${source.status!.endpoint}`);
       const time = options.now();
       // Runs in parallel with the stream, and finishes long before it.
-      const v2 = findV2DataWarning(client, source);
+      const v2WarningPromise = findV2DataWarning(client, source);
       const { intake, threads } = await spoolFromMember(options, source, rankedMembers, minimumRevision);
-      warnAboutSourceMember(options, source, await v2);
+      warnAboutSourceMember(options, source, await v2WarningPromise);
       return { intake, threads, source, ranked: rankedMembers, atLeast: minimumRevision, time };
     } catch (error) {
       if (!isMemberFailure(error)) throw error;
@@ -94,13 +94,13 @@ export function warnAboutSkippedMembers({ warn }: Observer, ranked: readonly Ran
     if (excluded !== undefined) warn?.(`member ${getMemberLabel(member)} is skipped: ${excluded}`);
 }
 
-/** @param ofV2 the result of `findV2DataWarning` */
+/** @param v2DataWarning the result of `findV2DataWarning` */
 export function warnAboutSourceMember(
   { warn }: Observer,
   { member, warnings }: RankedMember,
-  ofV2: string | undefined,
+  v2DataWarning: string | undefined,
 ): void {
-  if (ofV2 !== undefined) warn?.(ofV2);
+  if (v2DataWarning !== undefined) warn?.(v2DataWarning);
   for (const warning of warnings) warn?.(`member ${getMemberLabel(member)}: ${warning}`);
 }
 
@@ -124,7 +124,7 @@ async function spoolFromMember(
   options: TakeStreamOptions,
   { member, status }: RankedMember,
   ranked: readonly RankedMember[],
-  atLeast: bigint | undefined,
+  quorumRevision: bigint | undefined,
 ): Promise<Pick<TakenStream, 'intake' | 'threads'>> {
   const { client, signal, stallTimeoutMs } = options;
   const progress = throttleProgress(options);
@@ -163,7 +163,7 @@ async function spoolFromMember(
     );
     await timeStage(options, 'stream', streamPromise);
     const intakeResult = await timeStage(options, 'walk', unlessAborted(openedIntake.finish(true), signal));
-    verifyChecksumAndRevision(intakeResult, member, atLeast);
+    verifyChecksumAndRevision(intakeResult, member, quorumRevision);
     return { intake: intakeResult, threads };
   } catch (error) {
     // Close the threads first, because they use the spool file that the intake closes.
@@ -189,7 +189,7 @@ function isHashThreadFaster(): boolean {
 function verifyChecksumAndRevision(
   { sha256, trailer, analysis }: Intake,
   member: Member,
-  atLeast: bigint | undefined,
+  quorumRevision: bigint | undefined,
 ): void {
   if (trailer === undefined) {
     throw new SnapshotOperationError(
@@ -208,10 +208,14 @@ function verifyChecksumAndRevision(
     );
   }
   // A cluster that was never written to is at revision 1, but has no row with that revision.
-  if (analysis.decoded && atLeast !== undefined && BigInt(Math.max(1, analysis.revision)) < atLeast) {
+  if (
+    analysis.decoded &&
+    quorumRevision !== undefined &&
+    BigInt(Math.max(1, analysis.revision)) < quorumRevision
+  ) {
     throw new SnapshotOperationError(
       'backup.behind',
-      `member ${getMemberLabel(member)} is behind: it sent revision ${analysis.revision}, the cluster was already at ${atLeast.toString()}`,
+      `member ${getMemberLabel(member)} is behind: it sent revision ${analysis.revision}, the cluster was already at ${quorumRevision.toString()}`,
       { retryable: true },
     );
   }

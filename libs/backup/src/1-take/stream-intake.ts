@@ -1,5 +1,5 @@
 import { fstatSync, statfsSync } from 'node:fs';
-import { measurePrivateFiles } from '@etcd-kloset/mvcc';
+import { sumAnonymousTempFileBytes } from '@etcd-kloset/mvcc';
 import {
   type FromThread,
   SnapshotOperationError,
@@ -78,10 +78,18 @@ export class StreamIntake {
     this.#expected = expected;
     this.#spool = spool;
     const scan = { idKey, spool: spool.descriptor, spillFolder: folder };
-    const isLarge = expected >= MIN_BYTES_FOR_HASH_THREAD && threads.most > 1 && usesHashThread;
-    const startedThreads = [this.#start(threads, { slabs: this.#slabs, digest: !isLarge, scan }, onRevision)];
-    if (isLarge)
-      startedThreads.push(this.#start(threads, { slabs: this.#slabs, digest: true, scan: undefined }));
+    const hashesInSecondThread = expected >= MIN_BYTES_FOR_HASH_THREAD && threads.most > 1 && usesHashThread;
+    const startedThreads = [
+      this.#startStreamThread(
+        threads,
+        { slabs: this.#slabs, digest: !hashesInSecondThread, scan },
+        onRevision,
+      ),
+    ];
+    if (hashesInSecondThread)
+      startedThreads.push(
+        this.#startStreamThread(threads, { slabs: this.#slabs, digest: true, scan: undefined }),
+      );
     this.#threads = startedThreads.map(({ tell }) => tell);
     this.#done = Promise.all(startedThreads.map(({ found }) => found));
     // `finish` awaits this. An earlier failure is also recorded in `#failure`.
@@ -90,7 +98,7 @@ export class StreamIntake {
     StreamIntake.#running.add(this);
   }
 
-  #start(
+  #startStreamThread(
     threads: WorkerThreads,
     setup: StreamSetup,
     onRevision?: (revision: number) => void,
@@ -143,7 +151,7 @@ export class StreamIntake {
     this.#dispatchSlab();
     const remainingBytes = bytes.subarray(freeBytes);
     const nextSlab = this.#free.pop();
-    if (nextSlab === undefined) return this.#waitForSlab().then(() => this.write(remainingBytes));
+    if (nextSlab === undefined) return this.#acquireFreeSlab().then(() => this.write(remainingBytes));
     this.#current = nextSlab;
     return remainingBytes.length > 0 ? this.write(remainingBytes) : undefined;
   }
@@ -151,16 +159,16 @@ export class StreamIntake {
   /**
    * Ends the stream and waits for the scan result.
    *
-   * @param trailer whether the last 32 bytes are the SHA-256 that etcd appends
+   * @param hasSha256Trailer whether the last 32 bytes are the SHA-256 that etcd appends
    */
-  async finish(trailer: boolean): Promise<Intake> {
+  async finish(hasSha256Trailer: boolean): Promise<Intake> {
     if (this.#filled > 0) this.#dispatchSlab();
     while (this.#writing > 0 && this.#failure === undefined) await this.#waitForChange();
     if (this.#failure !== undefined) throw this.#failure;
     StreamIntake.#running.delete(this);
-    for (const send of this.#threads) send({ kind: 'end', trailer });
+    for (const send of this.#threads) send({ kind: 'end', trailer: hasSha256Trailer });
     const scanResult = Object.assign({}, ...(await this.#done)) as ScanResult;
-    this.#returnSlabs();
+    this.#returnSlabsToPool();
     return { ...scanResult, spool: this.#spool.descriptor, close: () => this.#spool.close() };
   }
 
@@ -171,7 +179,7 @@ export class StreamIntake {
     await this.#spool.close();
     while (this.#writing > 0) await this.#waitForChange();
     // A thread may still read the slabs, but its result is discarded.
-    this.#returnSlabs();
+    this.#returnSlabsToPool();
   }
 
   /** `set` copies unaligned data into shared memory byte by byte, whereas `fill` uses memcpy. */
@@ -181,7 +189,7 @@ export class StreamIntake {
     this.#filled += bytes.length;
   }
 
-  #returnSlabs(): void {
+  #returnSlabsToPool(): void {
     if (this.#ownsSlabs) StreamIntake.#spareSlabs.push(this.#slabs);
     this.#ownsSlabs = false;
   }
@@ -196,7 +204,7 @@ export class StreamIntake {
     if (
       position % LIMIT_CHECK_BYTES === 0 &&
       this.#maxBytes !== Infinity &&
-      measurePrivateFiles() > this.#maxBytes
+      sumAnonymousTempFileBytes() > this.#maxBytes
     )
       this.#fail(
         spoolLimitError(
@@ -226,7 +234,7 @@ export class StreamIntake {
     this.#wake?.();
   }
 
-  async #waitForSlab(): Promise<void> {
+  async #acquireFreeSlab(): Promise<void> {
     while (this.#free.length === 0) {
       if (this.#failure !== undefined) throw this.#failure;
       await this.#waitForChange();
@@ -259,17 +267,22 @@ const LIMIT_CHECK_BYTES = 16 * SLAB_BYTES;
 /** Extra space beyond the expected size, because the database may grow before its stream starts. */
 const HEADROOM = 64 * 1024 * 1024;
 
-/** @param others the bytes that other streams of this process will still write */
-function requireSpace(folder: string, expected: number, maxBytes: number | undefined, others: number): void {
+/** @param otherStreamsBytes the bytes that other streams of this process will still write */
+function requireSpace(
+  folder: string,
+  expected: number,
+  maxBytes: number | undefined,
+  otherStreamsBytes: number,
+): void {
   let freeBytes: number;
   try {
     const { bavail, bsize } = statfsSync(folder);
-    freeBytes = Math.max(0, bavail * bsize - others);
+    freeBytes = Math.max(0, bavail * bsize - otherStreamsBytes);
   } catch (cause) {
     throw spoolError(folder, cause);
   }
   const neededBytes = expected + Math.min(HEADROOM, expected);
-  if (maxBytes !== undefined && neededBytes > maxBytes - measurePrivateFiles() - others) {
+  if (maxBytes !== undefined && neededBytes > maxBytes - sumAnonymousTempFileBytes() - otherStreamsBytes) {
     const reason = `the next database needs ${formatExactBytes(neededBytes)}: it has about ${formatExactBytes(expected)} and may grow`;
     throw spoolLimitError(folder, maxBytes, reason, neededBytes <= maxBytes);
   }

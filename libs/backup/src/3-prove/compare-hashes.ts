@@ -123,10 +123,10 @@ export async function compareHashes(
     );
   const quorum = Math.floor(basis.voters / 2) + 1;
   if (hashes.length < quorum) {
-    const scope =
+    const scopeNote =
       basis.scope === 'source' ? ': only the member that was read was asked (--proof source)' : '';
     return buildUnverifiedVerdict(
-      `${hashes.length} of ${basis.voters} voters confirmed it, ${quorum} are needed${scope}${failureDetails}`,
+      `${hashes.length} of ${basis.voters} voters confirmed it, ${quorum} are needed${scopeNote}${failureDetails}`,
       hashes,
     );
   }

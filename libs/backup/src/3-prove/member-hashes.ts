@@ -71,42 +71,53 @@ export interface AskOptions {
  */
 export async function requestMemberHashes(options: AskOptions): Promise<MemberAnswer[]> {
   const { client, source, compacted, begun, signal } = options;
-  const voters = selectVoters(options);
+  const voters = listVotersInRequestOrder(options);
   if (voters.length === 0) return [];
   const answers = new Map<Member, MemberHash | EtcdError>();
-  const askAll = async (members: readonly Member[], question: HashRequest): Promise<void> => {
-    await runStaggered(members, begun + ASKED_WITHIN_MS, async (member) => {
+  const requestHashesFromMembers = async (
+    members: readonly Member[],
+    requestHash: HashRequest,
+  ): Promise<void> => {
+    await runSeriallyUnlessSlow(members, begun + ASKED_WITHIN_MS, async (member) => {
       if (signal?.aborted === true) return;
-      const answer = await question(member);
+      const answer = await requestHash(member);
       if (answer !== undefined) answers.set(member, answer);
     });
   };
   const revision = BigInt(Math.max(FIRST_REVISION, options.revision));
   const requestAtRevision: HashRequest = (member) => requestHashWithRetry(client, member, revision);
-  await askAll(voters, requestAtRevision);
+  await requestHashesFromMembers(voters, requestAtRevision);
 
-  const level = await compacted();
-  const askedForPresent = new Set<Member>();
+  const snapshotCompactRevision = await compacted();
+  const askedAtCurrentRevision = new Set<Member>();
   const requestAgain: HashRequest = async (member) => {
-    if (isLagging(answers.get(member)) || askedForPresent.has(member)) return requestAtRevision(member);
+    if (isFutureRevisionError(answers.get(member)) || askedAtCurrentRevision.has(member))
+      return requestAtRevision(member);
     // At exactly its compaction revision, a member returns a stored hash for the previous compaction (3.5 and
     // later) or an error (3.4). Asked for its current revision it computes a new hash, which is usable if
     // that is still our revision. Try this only once, because it scans the whole database.
-    askedForPresent.add(member);
+    askedAtCurrentRevision.add(member);
     const currentHash = await requestHashWithRetry(client, member, CURRENT_REVISION);
     const isAtSameRevision = !(currentHash instanceof EtcdError) && currentHash.revision === revision;
-    return isAtSameRevision && isFinalAnswer(currentHash, level) ? currentHash : undefined;
+    return isAtSameRevision && isFinalAnswer(currentHash, snapshotCompactRevision) ? currentHash : undefined;
   };
   const needsNoRetry = (member: Member): boolean => {
     const answer = answers.get(member);
-    return isFinalAnswer(answer, level) || (isCompacted(answer) && askedForPresent.has(member));
+    return (
+      isFinalAnswer(answer, snapshotCompactRevision) ||
+      (isCompactedError(answer) && askedAtCurrentRevision.has(member))
+    );
   };
-  const end = Date.now() + CATCH_UP_MS;
-  for (let pause = 0; signal?.aborted !== true && Date.now() <= end; pause = pause * 2 || PAUSE_MS) {
+  const deadlineMs = Date.now() + CATCH_UP_MS;
+  for (
+    let pauseMs = 0;
+    signal?.aborted !== true && Date.now() <= deadlineMs;
+    pauseMs = pauseMs * 2 || PAUSE_MS
+  ) {
     const membersToRetry = voters.filter((member) => !needsNoRetry(member));
     if (membersToRetry.length === 0) break;
-    await new Promise((resolve) => setTimeout(resolve, pause));
-    await askAll(membersToRetry, requestAgain);
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    await requestHashesFromMembers(membersToRetry, requestAgain);
   }
   return voters.flatMap((member) => {
     const answer = answers.get(member);
@@ -150,7 +161,7 @@ export class PendingHashes {
  * Lists the voters in the order in which they are asked. The source comes first, because the proof depends on
  * it.
  */
-function selectVoters({ scope, ranked, source }: AskOptions): Member[] {
+function listVotersInRequestOrder({ scope, ranked, source }: AskOptions): Member[] {
   if (scope === 'none') return [];
   const getRequestPriority = ({ member, status }: RankedMember): number =>
     status?.leader === member.id ? 2 : member.id === source.id ? 0 : 1;
@@ -162,15 +173,15 @@ function selectVoters({ scope, ranked, source }: AskOptions): Member[] {
 
 /** Whether the answer is final, so that asking again would not help. */
 function isFinalAnswer(answer: MemberHash | EtcdError | undefined, compacted: number): boolean {
-  if (answer instanceof EtcdError) return !isLagging(answer) && !isCompacted(answer);
+  if (answer instanceof EtcdError) return !isFutureRevisionError(answer) && !isCompactedError(answer);
   return answer !== undefined && Math.max(0, Number(answer.compactRevision)) >= compacted;
 }
 
-function isLagging(answer: MemberHash | EtcdError | undefined): boolean {
+function isFutureRevisionError(answer: MemberHash | EtcdError | undefined): boolean {
   return answer instanceof EtcdError && answer.code === 'etcd.future-revision';
 }
 
-function isCompacted(answer: MemberHash | EtcdError | undefined): boolean {
+function isCompactedError(answer: MemberHash | EtcdError | undefined): boolean {
   return answer instanceof EtcdError && answer.code === 'etcd.compacted';
 }
 
@@ -184,8 +195,8 @@ async function requestHashWithRetry(
   revision: bigint,
 ): Promise<MemberHash | EtcdError> {
   const answer = await requestHashOnce(client, member, revision);
-  const isLost = answer instanceof EtcdError && answer.code === 'etcd.unreachable';
-  return isLost ? requestHashOnce(client, member, revision) : answer;
+  const isUnreachable = answer instanceof EtcdError && answer.code === 'etcd.unreachable';
+  return isUnreachable ? requestHashOnce(client, member, revision) : answer;
 }
 
 async function requestHashOnce(
@@ -211,12 +222,12 @@ const MAX_WAIT_PER_MEMBER_MS = 30_000;
  * Runs the items one at a time, but within a deadline. An item that exceeds its share of the remaining time
  * continues in parallel with the next.
  *
- * @param end the Unix time in milliseconds by which all items must have started
+ * @param deadlineMs the Unix time in milliseconds by which all items must have started
  * @returns the results in the order of the items
  */
-async function runStaggered<Item, Result>(
+async function runSeriallyUnlessSlow<Item, Result>(
   items: readonly Item[],
-  end: number,
+  deadlineMs: number,
   work: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {
   const promises: Promise<Result>[] = [];
@@ -225,9 +236,13 @@ async function runStaggered<Item, Result>(
     // A failure is thrown by `Promise.all` below.
     task.catch(() => undefined);
     promises.push(task);
-    const share = (end - Date.now()) / (items.length - index);
+    const timePerItemMs = (deadlineMs - Date.now()) / (items.length - index);
     if (index < items.length - 1)
-      await withTimeoutOr(task, Math.max(0, Math.min(MAX_WAIT_PER_MEMBER_MS, share)), () => undefined);
+      await withTimeoutOr(
+        task,
+        Math.max(0, Math.min(MAX_WAIT_PER_MEMBER_MS, timePerItemMs)),
+        () => undefined,
+      );
   }
   return Promise.all(promises);
 }

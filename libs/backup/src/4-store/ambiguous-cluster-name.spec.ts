@@ -1,8 +1,8 @@
 import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import {
-  acknowledge,
-  buildNewClusterConfirmation,
+  storeAcknowledgements,
+  buildNewClusterConfirmationToken,
   createOwnerRing,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
@@ -134,7 +134,7 @@ describe('a name that is used for another cluster', () => {
   it('refers to the new cluster after a confirmation in the store, which does not cover the next change', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
     await backUp('b', rows('rebuilt', 10, 150));
-    await acknowledge(test.cluster, [buildNewClusterConfirmation(prod.id)]);
+    await storeAcknowledgements(test.cluster, [buildNewClusterConfirmationToken(prod.id)]);
     const confirmed = await backUp('b', rows('rebuilt', 10, 160));
     expect(confirmed.insteadOf).toBeUndefined();
     expect((await backUp('c', rows('again', 10, 100))).insteadOf).toBe(confirmed.id);

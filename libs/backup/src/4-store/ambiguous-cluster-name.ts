@@ -10,10 +10,10 @@ import { suggestCommand } from '@etcd-kloset/errors';
 import {
   type Cluster,
   ignoreObjectError,
-  buildNewClusterConfirmation,
+  buildNewClusterConfirmationToken,
   getObservationTimeMs,
   readAcknowledgements,
-  readSegmentsAfter,
+  readSegmentsAfterSnapshot,
   readSummary,
   type SnapshotSummary,
   parseIdTime,
@@ -55,34 +55,34 @@ export interface OwnParent extends ReadParent {
  */
 export async function chooseParentFromSameCluster(
   cluster: Cluster,
-  read: ReadParent,
+  defaultParent: ReadParent,
   clusterId: string | undefined,
   warn: (sentence: string) => void,
 ): Promise<OwnParent> {
-  const newestSnapshot = read.snapshot?.summary;
-  if (newestSnapshot === undefined || clusterId === undefined) return read;
+  const newestSnapshot = defaultParent.snapshot?.summary;
+  if (newestSnapshot === undefined || clusterId === undefined) return defaultParent;
   // An imported file does not say which etcd wrote it, so the last backup decides.
   const latestBackup =
     newestSnapshot.etcd.clusterId === undefined
-      ? await findLastBackup(cluster, read.listing.snapshots)
+      ? await findLastBackup(cluster, defaultParent.listing.snapshots)
       : newestSnapshot;
-  if (latestBackup === undefined || latestBackup.etcd.clusterId === clusterId) return read;
+  if (latestBackup === undefined || latestBackup.etcd.clusterId === clusterId) return defaultParent;
   if (latestBackup.insteadOf !== undefined) {
     const unambiguousParent = await readFirstReadableParent(
       cluster,
       [{ id: latestBackup.insteadOf }],
-      read,
+      defaultParent,
       warn,
     );
     return unambiguousParent.snapshot === undefined
-      ? read
+      ? defaultParent
       : { ...unambiguousParent, ambiguous: latestBackup };
   }
-  const earlierIds = read.listing.snapshots.filter((id) => id < latestBackup.id);
+  const earlierIds = defaultParent.listing.snapshots.filter((id) => id < latestBackup.id);
   const ownBackup = await findLastBackup(cluster, earlierIds, clusterId);
-  if (ownBackup === undefined) return read;
-  const parent = await readFirstReadableParent(cluster, [{ id: ownBackup.id }], read, warn);
-  return parent.snapshot === undefined ? read : { ...parent, rival: latestBackup };
+  if (ownBackup === undefined) return defaultParent;
+  const parent = await readFirstReadableParent(cluster, [{ id: ownBackup.id }], defaultParent, warn);
+  return parent.snapshot === undefined ? defaultParent : { ...parent, rival: latestBackup };
 }
 
 /** The properties of a new snapshot that are compared with earlier snapshots of the same name. */
@@ -102,7 +102,7 @@ interface Newcomer {
  */
 export async function findLastUnambiguousSnapshotId(
   cluster: Cluster,
-  newcomer: Newcomer,
+  newSnapshot: Newcomer,
   previous: SnapshotSummary,
   { rival, ambiguous, listing }: Pick<OwnParent, 'rival' | 'ambiguous' | 'listing'>,
 ): Promise<string | undefined> {
@@ -120,39 +120,46 @@ export async function findLastUnambiguousSnapshotId(
         (candidateId !== id && (earlierSummary.insteadOf !== undefined || earlierSummary.source === 'file'))
       )
         continue;
-      const overlap = await newcomer.compareRows(earlierSummary);
-      if (overlap !== undefined) return mayDescendFrom(newcomer, earlierSummary, overlap);
+      const overlap = await newSnapshot.compareRows(earlierSummary);
+      if (overlap !== undefined) return mayDescendFrom(newSnapshot, earlierSummary, overlap);
     }
     return undefined;
   };
   // An imported file does not prove that the running cluster has recovered from its data loss, so the name stays ambiguous.
-  const isLaterFile = newcomer.etcd.clusterId === undefined && +newcomer.time > Date.parse(previous.time);
-  if (isLaterFile && (await findDataLoss(cluster, previous)) !== undefined) return insteadOf;
+  const isNewerImportedFile =
+    newSnapshot.etcd.clusterId === undefined && +newSnapshot.time > Date.parse(previous.time);
+  if (isNewerImportedFile && (await findDataLoss(cluster, previous)) !== undefined) return insteadOf;
   const isDescendant =
     (await descendsFrom(previous.id, previous)) ??
-    (rival && newcomer.isRolledBack ? await descendsFrom(rival.id, rival) : undefined) ??
+    (rival && newSnapshot.isRolledBack ? await descendsFrom(rival.id, rival) : undefined) ??
     (ambiguous === undefined || (await descendsFrom(ambiguous.id, ambiguous)) === false);
   if (rival !== undefined) {
     // A single switch back to the earlier cluster may mean that a restore was undone. It is accepted unless the two
     // clusters keep alternating or have no data in common.
     const isSwitchBack = isDescendant && insteadOf === undefined;
-    if (isSwitchBack && (await hasSwitchedBack(cluster, rival, previous))) return rival.id;
+    if (isSwitchBack && (await areClustersAlternating(cluster, rival, previous))) return rival.id;
     return ((await descendsFrom(rival.id, rival)) ?? isSwitchBack) ? undefined : rival.id;
   }
   if (insteadOf === undefined) return isDescendant ? undefined : previous.id;
   const unambiguousSnapshot = await ignoreObjectError(readSummary(cluster, insteadOf));
   if (
     isDescendant &&
-    (await hasClaimExpired(cluster, insteadOf, unambiguousSnapshot, newcomer, listing.snapshots))
+    (await hasOldClusterNameClaimExpired(
+      cluster,
+      insteadOf,
+      unambiguousSnapshot,
+      newSnapshot,
+      listing.snapshots,
+    ))
   )
     return undefined;
   // The cluster may have been restored from the last unambiguous snapshot. Its id cannot show that, because a cluster that loses its
   // disk keeps the id.
-  const overlap = unambiguousSnapshot && (await newcomer.compareRows(unambiguousSnapshot));
+  const overlap = unambiguousSnapshot && (await newSnapshot.compareRows(unambiguousSnapshot));
   // If that snapshot cannot be read, an ambiguous imported file makes the new snapshot ambiguous only if the two share rows.
   const dependsOnFile = overlap === undefined && previous.source === 'file';
-  if (dependsOnFile && (await newcomer.compareRows(previous))?.sharedRows === 0) return undefined;
-  return overlap !== undefined && isRestoredFrom(newcomer, unambiguousSnapshot!, overlap)
+  if (dependsOnFile && (await newSnapshot.compareRows(previous))?.sharedRows === 0) return undefined;
+  return overlap !== undefined && isRestoredFrom(newSnapshot, unambiguousSnapshot!, overlap)
     ? undefined
     : insteadOf;
 }
@@ -161,7 +168,7 @@ export async function findLastUnambiguousSnapshotId(
  * Returns an earlier backup that was still running when the first snapshot of a name was stored. The two were never compared, so the
  * next snapshot is compared with both.
  */
-export async function findOvertakenBackup(
+export async function findConcurrentFirstBackup(
   cluster: Cluster,
   previous: SnapshotSummary,
   snapshotIds: readonly string[],
@@ -175,24 +182,27 @@ export async function findOvertakenBackup(
   return earlierBackup?.parent === undefined ? earlierBackup : undefined;
 }
 
-/** Like {@link findLastUnambiguousSnapshotId}. `previous` began after `overtakenBackup`, so a lower Raft index shows a rollback in between. */
-export function compareWithOvertakenBackup(
+/** Like {@link findLastUnambiguousSnapshotId}. `previous` began after `concurrentBackup`, so a lower Raft index shows a rollback in between. */
+export function findAmbiguityWithConcurrentBackup(
   cluster: Cluster,
-  newcomer: Newcomer,
+  newSnapshot: Newcomer,
   previous: SnapshotSummary,
-  overtakenBackup: SnapshotSummary,
+  concurrentBackup: SnapshotSummary,
   listing: OwnParent['listing'],
 ): Promise<string | undefined> {
   const isRolledBack =
-    newcomer.isRolledBack || (previous.etcd.raftIndex ?? Infinity) < (overtakenBackup.etcd.raftIndex ?? 0);
-  return findLastUnambiguousSnapshotId(cluster, { ...newcomer, isRolledBack }, overtakenBackup, { listing });
+    newSnapshot.isRolledBack ||
+    (previous.etcd.raftIndex ?? Infinity) < (concurrentBackup.etcd.raftIndex ?? 0);
+  return findLastUnambiguousSnapshotId(cluster, { ...newSnapshot, isRolledBack }, concurrentBackup, {
+    listing,
+  });
 }
 
 /**
  * Whether the other cluster had also used the name before `previous`, so that its latest backup has its own earlier
  * snapshot as parent.
  */
-async function hasSwitchedBack(
+async function areClustersAlternating(
   cluster: Cluster,
   { parent, etcd }: SnapshotSummary,
   previous: SnapshotSummary,
@@ -208,24 +218,24 @@ async function hasSwitchedBack(
  * the new cluster's backups have also warned about the ambiguous name for the whole expiry period. Otherwise a data
  * loss after a week without backups would be accepted by the second backup.
  */
-async function hasClaimExpired(
+async function hasOldClusterNameClaimExpired(
   cluster: Cluster,
   id: string,
   summary: SnapshotSummary | undefined,
-  newcomer: Newcomer,
+  newSnapshot: Newcomer,
   snapshotIds: readonly string[],
 ): Promise<boolean> {
-  const expiredBeforeMs = newcomer.time.getTime() - CLAIM_EXPIRY_MS;
+  const expiredBeforeMs = newSnapshot.time.getTime() - CLAIM_EXPIRY_MS;
   const warnedSnapshot = await findFirstSummary(
     cluster,
     snapshotIds.filter((each) => each > id && parseIdTime(each).getTime() <= expiredBeforeMs).reverse(),
     (each) =>
       each.insteadOf === id &&
-      (each.etcd.clusterId === newcomer.etcd.clusterId || isSameEtcd(each, newcomer)),
+      (each.etcd.clusterId === newSnapshot.etcd.clusterId || isSameEtcd(each, newSnapshot)),
     undefined,
   );
   if (warnedSnapshot === undefined) return false;
-  const segments = summary === undefined ? [] : await readSegmentsAfter(cluster, summary);
+  const segments = summary === undefined ? [] : await readSegmentsAfterSnapshot(cluster, summary);
   return segments.every((each) => getObservationTimeMs(each) < expiredBeforeMs);
 }
 
@@ -250,36 +260,36 @@ export function findContestingSnapshotId(
 
 /** Whether an operator has confirmed through the services that the name belongs to another cluster than it did at this snapshot. */
 export async function isNewClusterConfirmed(cluster: Cluster, snapshot: string): Promise<boolean> {
-  return (await readAcknowledgements(cluster)).includes(buildNewClusterConfirmation(snapshot));
+  return (await readAcknowledgements(cluster)).includes(buildNewClusterConfirmationToken(snapshot));
 }
 
 function isRestoredFrom(
-  newcomer: Newcomer,
+  newSnapshot: Newcomer,
   earlier: SnapshotSummary,
   { sharedRows, storedRows }: RowOverlap,
 ): boolean {
-  const chanceOverlap = isOtherEtcd(newcomer, earlier)
-    ? Math.min(newcomer.rows, storedRows) * CHANCE_OVERLAP
+  const maxRowsSharedByChance = isKnownToBeOtherEtcd(newSnapshot, earlier)
+    ? Math.min(newSnapshot.rows, storedRows) * CHANCE_OVERLAP
     : 0;
-  return sharedRows > Math.max(chanceOverlap, storedRows * MIN_SURVIVING_SHARE);
+  return sharedRows > Math.max(maxRowsSharedByChance, storedRows * MIN_SURVIVING_SHARE);
 }
 
 /** An imported file does not say which etcd wrote it. */
-function isOtherEtcd(newcomer: Newcomer, earlier: SnapshotSummary): boolean {
+function isKnownToBeOtherEtcd(newSnapshot: Newcomer, earlier: SnapshotSummary): boolean {
   return (
-    newcomer.etcd.clusterId !== undefined &&
+    newSnapshot.etcd.clusterId !== undefined &&
     earlier.etcd.clusterId !== undefined &&
-    !isSameEtcd(earlier, newcomer)
+    !isSameEtcd(earlier, newSnapshot)
   );
 }
 
 /** Whether the new snapshot may be from the cluster of an earlier one, or from a cluster that was restored from it. */
-function mayDescendFrom(newcomer: Newcomer, earlier: SnapshotSummary, overlap: RowOverlap): boolean {
-  const { isRolledBack, revision, compactRevision } = newcomer;
+function mayDescendFrom(newSnapshot: Newcomer, earlier: SnapshotSummary, overlap: RowOverlap): boolean {
+  const { isRolledBack, revision, compactRevision } = newSnapshot;
   const { storedRows, storedRevision, sharedRows, olderRows, hasDiverged } = overlap;
-  if (storedRows === 0) return !isOtherEtcd(newcomer, earlier);
-  if (isOtherEtcd(newcomer, earlier) || isRolledBack || hasDiverged || revision < storedRevision)
-    return isRestoredFrom(newcomer, earlier, overlap);
+  if (storedRows === 0) return !isKnownToBeOtherEtcd(newSnapshot, earlier);
+  if (isKnownToBeOtherEtcd(newSnapshot, earlier) || isRolledBack || hasDiverged || revision < storedRevision)
+    return isRestoredFrom(newSnapshot, earlier, overlap);
   // A compaction may have removed all of the earlier rows. Otherwise at least the last one must still exist.
   return sharedRows > 0 || (olderRows === 0 && compactRevision >= storedRevision);
 }
@@ -300,9 +310,9 @@ export async function warnAboutAmbiguousName(
     );
     return;
   }
-  const orLoss = earlierBackup === undefined ? ', or etcd may have lost its data' : '';
+  const dataLossClause = earlierBackup === undefined ? ', or etcd may have lost its data' : '';
   warn?.(
-    `the name ${name} may refer to two clusters${orLoss}: this snapshot does not continue snapshot ${unambiguousId}. Both are kept, and \`restore latest\` asks which one you mean. ` +
+    `the name ${name} may refer to two clusters${dataLossClause}: this snapshot does not continue snapshot ${unambiguousId}. Both are kept, and \`restore latest\` asks which one you mean. ` +
       `If this cluster is not ${name}, give it its own name. If ${name} was rebuilt, run one backup with --new-cluster`,
   );
 }

@@ -8,7 +8,7 @@ import {
   LENGTH,
   LOCATION,
   MAIN,
-  openPrivateFile,
+  openAnonymousTempFile,
   readFully,
   ROW_F64,
   ROW_U32,
@@ -34,25 +34,25 @@ export async function convertBlocksToRows(
   folder: string,
   signal?: AbortSignal,
 ): Promise<{ rows: RowSequence; close: () => void }> {
-  const log = new RowLog({ openSpill: () => openPrivateFile(folder) });
+  const rowLog = new RowLog({ openSpill: () => openAnonymousTempFile(folder) });
   try {
-    await addBlocks(log, file, idKey, signal);
+    await addBlocks(rowLog, file, idKey, signal);
   } catch (error) {
-    log.close();
+    rowLog.close();
     throw error;
   }
-  const rows = new RowRuns(log);
-  if (log.count > 0) rows.add(0, log.count);
+  const rows = new RowRuns(rowLog);
+  if (rowLog.count > 0) rows.add(0, rowLog.count);
   return {
     rows,
     close: () => {
-      log.close();
+      rowLog.close();
     },
   };
 }
 
 async function addBlocks(
-  log: RowLog,
+  rowLog: RowLog,
   { spool, size, sha256 }: SpooledFile,
   idKey: Uint8Array,
   signal: AbortSignal | undefined,
@@ -61,15 +61,15 @@ async function addBlocks(
   const hash = createRowHasher(idKey);
   const fileHash = createHash('sha256');
   const block = Buffer.allocUnsafe(BLOCK_SIZE);
-  for (let number = 0; number * BLOCK_SIZE < size; number++) {
+  for (let blockNumber = 0; blockNumber * BLOCK_SIZE < size; blockNumber++) {
     await yieldIfDue();
-    const length = Math.min(BLOCK_SIZE, size - number * BLOCK_SIZE);
-    readFully(spool, block.subarray(0, length), number * BLOCK_SIZE);
+    const length = Math.min(BLOCK_SIZE, size - blockNumber * BLOCK_SIZE);
+    readFully(spool, block.subarray(0, length), blockNumber * BLOCK_SIZE);
     fileHash.update(block.subarray(0, length));
-    const { batch, index } = log.append();
+    const { batch, index } = rowLog.append();
     const u32Offset = index * ROW_U32;
-    batch.f64[index * ROW_F64 + MAIN] = number;
-    batch.f64[index * ROW_F64 + LOCATION] = number * BLOCK_SIZE;
+    batch.f64[index * ROW_F64 + MAIN] = blockNumber;
+    batch.f64[index * ROW_F64 + LOCATION] = blockNumber * BLOCK_SIZE;
     batch.u32[u32Offset + SUB] = 0;
     batch.u32[u32Offset + LENGTH] = length;
     batch.u32[u32Offset + CRC] = crc32c(block.subarray(0, length));

@@ -60,9 +60,9 @@ const MAX_UPLOAD_BYTES = 16 * 1024 * 1024;
 /** A sink that creates chunks in this process's threads and uploads them to the store. */
 export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads): LocalSink {
   const storedChunks: (StoredChunk | undefined)[] = [];
-  const underWay = new Set<Promise<void>>();
+  const pendingChunks = new Set<Promise<void>>();
   let chunksBeingMade = 0;
-  let inFlightCount = 0;
+  let runningUploadCount = 0;
   let sendingBytes = 0;
   let failure: { readonly error: unknown } | undefined;
   /** Resolves when one of the counters above has decreased. */
@@ -70,14 +70,14 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
 
   const isFull = (): boolean =>
     chunksBeingMade >= MAX_CONCURRENT_BUILDS ||
-    inFlightCount >= MAX_CONCURRENT_UPLOADS ||
+    runningUploadCount >= MAX_CONCURRENT_UPLOADS ||
     sendingBytes >= MAX_UPLOAD_BYTES;
   const wakeWaitingWriters = (): void => {
     capacityFreed.resolve(undefined);
     capacityFreed = Promise.withResolvers();
   };
 
-  const buildChunk = async (job: ChunkJob): Promise<StoredChunk> => {
+  const buildAndUploadChunk = async (job: ChunkJob): Promise<StoredChunk> => {
     chunksBeingMade += 1;
     let madeChunk: MadeChunk;
     try {
@@ -89,7 +89,7 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
     // A waiting `put` resumes only after the counters below have been updated.
     const { digest, bytes } = madeChunk;
     const { length: size } = bytes;
-    inFlightCount += 1;
+    runningUploadCount += 1;
     sendingBytes += size;
     try {
       const outcome = await putObject(store, chunkName(id, digest), bytes);
@@ -97,7 +97,7 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
       // early, while the request is still reading from the buffer.
       if (outcome === 'created') releaseBuffer(bytes);
     } finally {
-      inFlightCount -= 1;
+      runningUploadCount -= 1;
       sendingBytes -= size;
       wakeWaitingWriters();
     }
@@ -107,7 +107,7 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
     async put(job) {
       if (failure !== undefined) throw failure.error;
       const sequence = storedChunks.push(undefined) - 1;
-      const storePromise = buildChunk(job);
+      const storePromise = buildAndUploadChunk(job);
       const settledPromise = storePromise.then(
         (chunk) => {
           storedChunks[sequence] = chunk;
@@ -116,13 +116,13 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
           failure ??= { error };
         },
       );
-      underWay.add(settledPromise);
-      void settledPromise.then(() => underWay.delete(settledPromise));
+      pendingChunks.add(settledPromise);
+      void settledPromise.then(() => pendingChunks.delete(settledPromise));
       while (isFull()) await capacityFreed.promise;
       return { sequence, stored: storePromise };
     },
     async drain() {
-      await Promise.all(underWay);
+      await Promise.all(pendingChunks);
       if (failure !== undefined) throw failure.error;
     },
     storedOf: (sequence) => storedChunks[sequence],

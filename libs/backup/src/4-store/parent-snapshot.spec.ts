@@ -10,7 +10,7 @@ import {
   putDamageNote,
   encryptRecord,
   type SnapshotMap,
-  snapshotName,
+  snapshotRecordName,
   type SnapshotSummary,
   tableName,
 } from '@etcd-kloset/kloset';
@@ -23,7 +23,11 @@ import {
 } from '@etcd-kloset/snapshot-io/testing';
 import { WorkerThreads } from '@etcd-kloset/snapshot-io';
 import { listNeededObjects, storeWrites } from '../spec-support/row-store.ts';
-import { selectReusableParentChunks, readParent, findChunksInMinimumStorage } from './parent-snapshot.ts';
+import {
+  selectReusableParentChunks,
+  readParent,
+  findChunksUnderMinStorageDuration,
+} from './parent-snapshot.ts';
 
 let scratch: ScratchFolder;
 let threads: WorkerThreads;
@@ -54,7 +58,7 @@ async function record(minute: number, changes: Partial<SnapshotSummary> = {}): P
   const id = newTimestampedId(at(minute));
   const summary = sampleSummary({ id, ...changes });
   const parts = encryptRecord(test.ring, test.cluster.id, summary, map, listNeededObjects(map));
-  await test.storage.put(snapshotName(test.cluster.id, id), parts);
+  await test.storage.put(snapshotRecordName(test.cluster.id, id), parts);
   return id;
 }
 async function find(encoding: SnapshotSummary['encoding'] = 'rows', cluster = test.cluster) {
@@ -105,7 +109,7 @@ describe('the parent of a backup', () => {
   it('is an older snapshot, with a warning, if the newest is unreadable', async () => {
     const older = await record(1);
     const newest = await record(2);
-    await spoil(snapshotName(test.cluster.id, newest));
+    await spoil(snapshotRecordName(test.cluster.id, newest));
     const { parent, warnings } = await find();
     expect(parent.summary?.id).toBe(older);
     expect(warnings).toEqual([expect.stringContaining(newest)]);
@@ -220,6 +224,6 @@ describe('young chunks', () => {
         h: { storageClass: 'WHATEVER', modified: days(0) },
       }),
     );
-    expect([...findChunksInMinimumStorage({ classes }, now)]).toEqual(['a', 'c', 'e', 'f']);
+    expect([...findChunksUnderMinStorageDuration({ classes }, now)]).toEqual(['a', 'c', 'e', 'f']);
   });
 });

@@ -4,16 +4,16 @@ import {
   isObjectError,
   readDamagedDigests,
   isBackdatedId,
-  renewFolderFiles,
-  detectLateArrival,
+  renewRootCopyAndIdleFlags,
+  classifyRetiredKeyWrite,
   findLatestSnapshot,
   type LatestOfCluster,
   listClusterObjects,
   applyReplacementsToMap,
   type NeededObject,
-  applyReplacementsToNeeds,
+  applyReplacementsToNeededObjects,
   readSnapshot,
-  readReplacements,
+  readActiveReplacements,
   requireCurrentEpoch,
   type RowChunk,
   type SnapshotContent,
@@ -76,7 +76,7 @@ export async function readParent(
   const damagedDigests = await readDamagedDigests(cluster, listing.notes, (note, error) => {
     warn(`note ${note} cannot be read: ${(error as Error).message}`);
   });
-  const candidates = await sortByClosenessInTime(cluster, listing, madeAt);
+  const candidates = await listParentCandidatesInOrder(cluster, listing, madeAt);
   return readFirstReadableParent(cluster, candidates, { listing, damaged: damagedDigests }, warn);
 }
 
@@ -85,12 +85,12 @@ export async function readParent(
  * fails it.
  */
 export async function renewKeyFileCopies(
-  opening: Promise<Cluster>,
+  clusterPromise: Promise<Cluster>,
   parent: Promise<ReadParent>,
 ): Promise<void> {
   try {
-    const [cluster, { listing }] = await Promise.all([opening, parent]);
-    await renewFolderFiles(cluster, listing);
+    const [cluster, { listing }] = await Promise.all([clusterPromise, parent]);
+    await renewRootCopyAndIdleFlags(cluster, listing);
   } catch {
     // The backup awaits the same promises and reports the error.
   }
@@ -112,7 +112,7 @@ export async function readFirstReadableParent(
         listing,
       );
       const { epoch } = snapshot.record;
-      if (detectLateArrival(cluster.ring, epoch, id, listing.arrivals.get(id)) === 'after') continue;
+      if (classifyRetiredKeyWrite(cluster.ring, epoch, id, listing.arrivals.get(id)) === 'after') continue;
       if (epoch !== cluster.ring.epoch) {
         warn(`the keys were rotated since snapshot ${id}: everything is stored again under the new ones`);
         return { ...emptyParent, snapshot, isOfOurEpoch: false };
@@ -143,8 +143,8 @@ async function applyReplacements(
   { record, summary, map }: SnapshotContent,
   { markers }: ClusterListing,
 ): Promise<SnapshotContent> {
-  const replacements = await readReplacements(cluster, markers.replaced, { needs: record.needs });
-  const { needs } = applyReplacementsToNeeds(record.needs, replacements);
+  const replacements = await readActiveReplacements(cluster, markers.replaced, { needs: record.needs });
+  const { needs } = applyReplacementsToNeededObjects(record.needs, replacements);
   return { record: { ...record, needs }, summary, map: applyReplacementsToMap(map, replacements) };
 }
 
@@ -152,7 +152,7 @@ async function applyReplacements(
  * Orders the candidates: newest first, or for a given time, those before it (newest first) and then those
  * after it.
  */
-async function sortByClosenessInTime(
+async function listParentCandidatesInOrder(
   cluster: Cluster,
   { snapshots, arrivals }: ClusterListing,
   time: Date | undefined,
@@ -223,7 +223,7 @@ const DAY_MS = 86_400_000;
  * until then, so rewriting them saves nothing. A listing does not show when a lifecycle rule moved an object,
  * so such a chunk may be rewritten too early.
  */
-export function findChunksInMinimumStorage(
+export function findChunksUnderMinStorageDuration(
   { classes }: Pick<ClusterListing, 'classes'>,
   now = new Date(),
 ): ReadonlySet<string> {

@@ -85,22 +85,22 @@ export function summarizeBuckets(
   rebuiltBuckets: readonly PlainBucket[],
   key: KeyRows,
 ): Pick<SnapshotSummary, 'buckets' | 'statusHash'> {
-  const status = new StatusHash();
-  const buckets = parent.buckets.map((before) => {
-    const { name, sequence } = before;
-    status.addBucket(Buffer.from(name, 'latin1'));
+  const statusHash = new StatusHash();
+  const buckets = parent.buckets.map((parentBucket) => {
+    const { name, sequence } = parentBucket;
+    statusHash.addBucket(Buffer.from(name, 'latin1'));
     const rows = rebuiltBuckets.find((each) => toLatin1(each.name) === name)?.rows;
     if (rows !== undefined) {
-      for (const row of rows) status.addRow(row.key, row.value);
+      for (const row of rows) statusHash.addRow(row.key, row.value);
       const bytes = rows.reduce((sum, row) => sum + row.key.length + row.value.length, 0);
       return { name, rows: rows.length, bytes, sequence };
     }
-    const isKey = name === 'key';
-    const { rows: count, bytes } = isKey ? key : before;
-    status.addRowByCrc(isKey ? key.crc : parent.basis.crcs[name]!, bytes);
+    const isKeyBucket = name === 'key';
+    const { rows: count, bytes } = isKeyBucket ? key : parentBucket;
+    statusHash.addRowByCrc(isKeyBucket ? key.crc : parent.basis.crcs[name]!, bytes);
     return { name, rows: count, bytes, sequence };
   });
-  return { buckets, statusHash: status.value() };
+  return { buckets, statusHash: statusHash.value() };
 }
 
 function sortByKey(rows: readonly PlainBucketRow[]): PlainBucketRow[] {

@@ -8,8 +8,8 @@ import {
   iterateLiveRows,
   listCheckpoints,
   mergeCheckpoints,
-  readSegmentsAfter,
-  resolveSnapshot,
+  readSegmentsAfterSnapshot,
+  readSnapshotWithRepairs,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import {
@@ -44,7 +44,7 @@ export function createRowComparison(
     if (rows === undefined || snapshot.encoding !== 'rows') return undefined;
     const { count: olderRows, placeholders, last } = countRowsUpTo(rows, snapshot.revision);
     const sizes = {
-      storedRows: isEmpty(snapshot) ? 0 : snapshot.rows.total,
+      storedRows: hasNoUserData(snapshot) ? 0 : snapshot.rows.total,
       storedRevision: snapshot.revision,
       olderRows,
     };
@@ -58,7 +58,7 @@ export function createRowComparison(
         hasDiverged: false,
       };
     const sharedRows = await ignoreObjectError(
-      findSharedRows(cluster, snapshot, rows, parent, signal),
+      measureOverlapWithSnapshot(cluster, snapshot, rows, parent, signal),
       signal,
     );
     return sharedRows && { ...sizes, ...sharedRows };
@@ -70,14 +70,14 @@ export function createRowComparison(
 }
 
 /** A restore with a revision bump leaves a row without a value, even in an empty database. That row is not data. */
-function isEmpty({ rows, buckets }: SnapshotSummary): boolean {
+function hasNoUserData({ rows, buckets }: SnapshotSummary): boolean {
   return (
     rows.total === 0 || buckets.find(({ name }) => name === 'key')?.bytes === rows.total * REVISION_KEY_SIZE
   );
 }
 
 /** Whether a row is the one that a revision bump leaves. Any two databases that were bumped to one revision have the same such row. */
-function isPlaceholder(u32: Uint32Array, row: number): boolean {
+function isRevisionBumpRow(u32: Uint32Array, row: number): boolean {
   return u32[row * ROW_U32 + LENGTH] === REVISION_KEY_SIZE;
 }
 
@@ -91,7 +91,7 @@ function countRowsUpTo(
       if (f64[row * ROW_F64 + MAIN]! > revision) return tally;
       tally.last = f64[row * ROW_F64 + MAIN]!;
       tally.count++;
-      if (isPlaceholder(u32, row)) tally.placeholders++;
+      if (isRevisionBumpRow(u32, row)) tally.placeholders++;
     }
   }
   return tally;
@@ -101,14 +101,14 @@ function countRowsUpTo(
  * Tombstones and the rows that revision bumps leave do not count as shared, because unrelated histories can have the
  * same ones.
  */
-async function findSharedRows(
+async function measureOverlapWithSnapshot(
   cluster: Cluster,
   { id, revision, compactRevision }: SnapshotSummary,
   rows: RowSequence,
   { listing: { markers } }: Parent,
   signal: AbortSignal | undefined,
 ): Promise<Pick<RowOverlap, 'sharedRows' | 'sharedRevision' | 'olderRows' | 'hasDiverged'>> {
-  const { map } = await resolveSnapshot({ cluster, id, markers });
+  const { map } = await readSnapshotWithRepairs({ cluster, id, markers });
   const blocks = iterateLiveRows(map.rowChunks, createTableLoader(cluster, map.tables));
   const yieldIfDue = createEventLoopYielder(signal);
   const overlap = { sharedRows: 0, sharedRevision: 0, olderRows: 0, hasDiverged: false };
@@ -132,7 +132,7 @@ async function findSharedRows(
       else if (block.crc[index] !== u32[row * ROW_U32 + CRC]) overlap.hasDiverged = true;
       else if (block.tombstone[index] === 0) {
         overlap.sharedRevision = mainRevision;
-        if (isPlaceholder(u32, row)) overlap.olderRows--;
+        if (isRevisionBumpRow(u32, row)) overlap.olderRows--;
         else overlap.sharedRows++;
       }
     }
@@ -148,7 +148,7 @@ export async function compareWithSnapshotAndChangeLog(
   compareRows: CompareRows,
   signal: AbortSignal | undefined,
 ): Promise<RowOverlap | undefined> {
-  if (isEmpty(snapshot))
+  if (hasNoUserData(snapshot))
     return (
       (await compareWithChangeLog(cluster, snapshot, rows, compactRevision, signal)) ?? compareRows(snapshot)
     );
@@ -164,12 +164,12 @@ export async function compareWithSnapshotAndChangeLog(
  */
 async function compareWithChangeLog(
   cluster: Cluster,
-  empty: SnapshotSummary,
+  emptySnapshot: SnapshotSummary,
   rows: RowSequence,
   compactRevision: number,
   signal: AbortSignal | undefined,
 ): Promise<RowOverlap | undefined> {
-  const segments = await readSegmentsAfter(cluster, empty, signal);
+  const segments = await readSegmentsAfterSnapshot(cluster, emptySnapshot, signal);
   const storedCheckpoints = mergeCheckpoints(segments.map(listCheckpoints));
   const storedRevision = segments.reduce((highest, { to }) => Math.max(highest, to), 0);
   const comparableCheckpoints = [
@@ -178,7 +178,10 @@ async function compareWithChangeLog(
   const sharedCheckpoints = comparableCheckpoints.filter(([revision, checkpoint]) =>
     checkpointsMatch(storedCheckpoints.get(revision), checkpoint),
   );
-  if (storedCheckpoints.size === 0 || segments.every(({ after }) => after > Math.max(1, empty.revision)))
+  if (
+    storedCheckpoints.size === 0 ||
+    segments.every(({ after }) => after > Math.max(1, emptySnapshot.revision))
+  )
     return undefined;
   return {
     storedRows: storedCheckpoints.size,
@@ -198,7 +201,7 @@ async function countWritesSharedWithChangeLog(
   signal: AbortSignal | undefined,
 ): Promise<number> {
   const storedCheckpoints = mergeCheckpoints(
-    (await readSegmentsAfter(cluster, snapshot, signal)).map(listCheckpoints),
+    (await readSegmentsAfterSnapshot(cluster, snapshot, signal)).map(listCheckpoints),
   );
   let sharedCount = 0;
   for (const { f64, u32, count } of rows.batches())

@@ -9,7 +9,7 @@ import {
 import { LENGTH, LOCATION, ROW_F64, ROW_U32, type RowSequence } from '@etcd-kloset/mvcc';
 import { createEventLoopYielder, type ChunkJob, type Observer } from '@etcd-kloset/snapshot-io';
 import { CHUNK_LEVEL, type ChunkSink, buildEncryptionTarget } from './chunk-sink.ts';
-import { type Parent, findChunksInMinimumStorage } from './parent-snapshot.ts';
+import { type Parent, findChunksUnderMinStorageDuration } from './parent-snapshot.ts';
 import {
   ChunkWriter,
   type CutChunk,
@@ -41,7 +41,7 @@ export function storeDecodedRows(
     onChunk: tracker.chunk,
     parent: parent.chunks,
     parentTables: parent.map?.tables ?? [],
-    young: findChunksInMinimumStorage(parent.listing),
+    young: findChunksUnderMinStorageDuration(parent.listing),
   });
 }
 
@@ -57,16 +57,16 @@ export function encodeParentRowPosition(chunk: number, row: number): number {
  * Stores the rows that follow those from the parent. It rewrites no chunk, because the parent's row data is
  * not available.
  *
- * @param rows the first `known` rows have a {@link encodeParentRowPosition} as their location
+ * @param rows the first `parentRowCount` rows have a {@link encodeParentRowPosition} as their location
  */
-export async function storeAddedRows(
+export async function storeIncrementalRows(
   options: StoreDecodedOptions,
-  { rows, known }: { readonly rows: RowSequence; readonly known: number },
+  { rows, known: parentRowCount }: { readonly rows: RowSequence; readonly known: number },
   parent: { readonly chunks: readonly RowChunk[]; readonly tables: readonly { readonly size: number }[] },
 ): Promise<StoredRowsResult> {
   const tracker = createStoreProgressTracker(options);
-  const newRows = rows.count - known;
-  tracker.matched({ newRows, knownRows: known, rowsToStore: newRows });
+  const newRows = rows.count - parentRowCount;
+  tracker.matched({ newRows, knownRows: parentRowCount, rowsToStore: newRows });
   const liveRowTrackers = createEmptyLiveRowTrackers(parent.chunks);
   const writer = new ChunkWriter({
     ...options,
@@ -78,7 +78,7 @@ export async function storeAddedRows(
   for (const batch of rows.batches()) {
     await yieldIfDue();
     for (let i = 0; i < batch.count; i++, position++) {
-      if (position < known) {
+      if (position < parentRowCount) {
         const rowLocation = batch.f64[i * ROW_F64 + LOCATION]!;
         markLive(
           liveRowTrackers[Math.floor(rowLocation / ROW_PLACES)]!,
@@ -95,7 +95,7 @@ export async function storeAddedRows(
     ...(await writer.finish()),
     kept: liveRowTrackers.filter((chunkUse) => chunkUse.rows > 0).map(withLiveMap),
     newRows,
-    knownRows: known,
+    knownRows: parentRowCount,
     rewrittenRows: 0,
     sawAll: true,
     loadTable: createTableLoader(options.cluster, parent.tables),

@@ -81,25 +81,33 @@ export interface StoredRowsResult extends WrittenChunks {
 export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsResult> {
   const { cluster, rows } = options;
   const loadTable = treatUnreadableAsCorrupt(createTableLoader(cluster, options.parentTables));
-  const { parent, uses: liveRowTrackers, newRows, newBytes } = await findRowsInParent(options, loadTable);
+  const {
+    parent,
+    uses: liveRowTrackers,
+    newRows,
+    newBytes,
+  } = await matchRowsSkippingCorruptTables(options, loadTable);
   const policy = { ...DEFAULT_REWRITE, chunkBytes: CHUNK_BYTES, chunkRows: CHUNK_ROWS };
-  const rewrite = chooseChunksToRewrite(
+  const shouldRewriteChunk = chooseChunksToRewrite(
     liveRowTrackers,
     newBytes,
     policy,
     (digest) => options.young?.has(digest) === true,
   );
-  const rewrittenRows = liveRowTrackers.reduce((sum, tracker, i) => sum + (rewrite[i] ? tracker.rows : 0), 0);
+  const rewrittenRows = liveRowTrackers.reduce(
+    (sum, tracker, i) => sum + (shouldRewriteChunk[i] ? tracker.rows : 0),
+    0,
+  );
   const knownRows = rows.count - newRows;
   options.onMatched?.({ newRows, knownRows, rowsToStore: newRows + rewrittenRows });
 
   const writer = new ChunkWriter(options);
   const yieldIfDue = createEventLoopYielder(options.signal);
-  if (newRows > 0 || rewrite.includes(true)) {
+  if (newRows > 0 || shouldRewriteChunk.includes(true)) {
     for await (const { batch, chunk } of matchRowsAgainstParent(rows, iterateLiveRows(parent, loadTable))) {
       await yieldIfDue();
       for (let i = 0; i < batch.count; i++) {
-        if (chunk[i]! >= 0 && !rewrite[chunk[i]!]) continue;
+        if (chunk[i]! >= 0 && !shouldRewriteChunk[chunk[i]!]) continue;
         const backpressure = writer.add(batch, i);
         if (backpressure !== undefined) await backpressure;
       }
@@ -107,7 +115,7 @@ export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsRe
   }
   return {
     ...(await writer.finish()),
-    kept: selectKeptChunks(liveRowTrackers, rewrite),
+    kept: selectKeptChunks(liveRowTrackers, shouldRewriteChunk),
     newRows,
     knownRows,
     rewrittenRows,
@@ -144,7 +152,10 @@ interface KnownRows {
 }
 
 /** The first pass. If a table turns out to be corrupt, the pass restarts without its chunks. */
-async function findRowsInParent(options: StoreRowsOptions, loadTable: LoadTable): Promise<KnownRows> {
+async function matchRowsSkippingCorruptTables(
+  options: StoreRowsOptions,
+  loadTable: LoadTable,
+): Promise<KnownRows> {
   let parent = options.parent;
   for (;;) {
     try {
@@ -189,8 +200,8 @@ async function matchRowsWithParent(
   return { parent, uses: liveRowTrackers, newRows, newBytes };
 }
 
-function selectKeptChunks(uses: readonly ChunkUse[], rewrite: readonly boolean[]): RowChunk[] {
-  return uses.filter((tracker, i) => tracker.rows > 0 && !rewrite[i]).map(withLiveMap);
+function selectKeptChunks(uses: readonly ChunkUse[], shouldRewriteChunk: readonly boolean[]): RowChunk[] {
+  return uses.filter((tracker, i) => tracker.rows > 0 && !shouldRewriteChunk[i]).map(withLiveMap);
 }
 
 /**
@@ -249,7 +260,7 @@ export class ChunkWriter {
    */
   add(...row: Parameters<ChunkCutter['add']>): Promise<void> | undefined {
     const completedChunk = this.#cutter.add(...row);
-    return completedChunk === undefined ? undefined : this.#write(completedChunk);
+    return completedChunk === undefined ? undefined : this.#sendChunkToSink(completedChunk);
   }
 
   /**
@@ -261,13 +272,13 @@ export class ChunkWriter {
   async finish(): Promise<WrittenChunks> {
     const { sink, signal } = this.#options;
     const lastChunk = this.#cutter.flush();
-    if (lastChunk !== undefined) await this.#write(lastChunk);
+    if (lastChunk !== undefined) await this.#sendChunkToSink(lastChunk);
     await unlessAborted(sink.drain(), signal);
     // Let the chunks that are already stored reach their tables first.
     await this.#tabling;
     this.#closed = true;
     await this.#tabling;
-    this.#throwFailure();
+    this.#throwIfFailed();
     return {
       tabled: this.#tables.rowChunks,
       tables: this.#tables.tables,
@@ -276,9 +287,9 @@ export class ChunkWriter {
     };
   }
 
-  async #write(cut: CutChunk): Promise<void> {
+  async #sendChunkToSink(cut: CutChunk): Promise<void> {
     const { sink, jobOf, signal } = this.#options;
-    this.#throwFailure();
+    this.#throwIfFailed();
     const pendingPut = sink.put(jobOf(cut));
     // Avoid an unhandled rejection if the backup is aborted before the sink answers.
     pendingPut.then(({ stored: later }) => later.catch(() => undefined)).catch(() => undefined);
@@ -304,7 +315,7 @@ export class ChunkWriter {
       },
     );
     while (this.#pendingRows > MAX_PENDING_ROWS) {
-      this.#throwFailure();
+      this.#throwIfFailed();
       await unlessAborted(this.#waitForChange(), signal);
     }
   }
@@ -346,7 +357,7 @@ export class ChunkWriter {
     this.#wake();
   }
 
-  #throwFailure(): void {
+  #throwIfFailed(): void {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 }

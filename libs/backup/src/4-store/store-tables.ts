@@ -28,7 +28,7 @@ interface StoredTables {
 export async function storeTables(
   cluster: Cluster,
   keptChunks: readonly RowChunk[],
-  written: readonly TableSection[],
+  newSections: readonly TableSection[],
   tableSizes: ReadonlyMap<string, number>,
   loadTable: LoadTable,
 ): Promise<StoredTables> {
@@ -38,15 +38,18 @@ export async function storeTables(
     chunks,
     rows: chunks.reduce((sum, chunk) => sum + chunk.rows, 0),
   }));
-  const newRows = written.reduce((sum, section) => sum + section.rows, 0);
-  const sizes = tables.map(({ rows }) => rows);
-  const merge = new Set(
-    chooseIndexesForSizeTieredMerge(newRows > 0 ? [...sizes, newRows] : sizes, FULL_TABLE_ROWS),
+  const newRows = newSections.reduce((sum, section) => sum + section.rows, 0);
+  const tableRowCounts = tables.map(({ rows }) => rows);
+  const tableIndexesToMerge = new Set(
+    chooseIndexesForSizeTieredMerge(
+      newRows > 0 ? [...tableRowCounts, newRows] : tableRowCounts,
+      FULL_TABLE_ROWS,
+    ),
   );
 
   const mergedSections = await Promise.all(
     tables
-      .filter((_, i) => merge.has(i))
+      .filter((_, i) => tableIndexesToMerge.has(i))
       .map(async ({ digest, chunks }) => {
         const sections = await loadTable(digest);
         return chunks.map((chunk) => ({ section: sections[chunk.section]!, live: chunk.live }));
@@ -54,13 +57,13 @@ export async function storeTables(
   );
   const sectionsToWrite = [
     ...mergedSections.flat(),
-    ...written.map((section) => ({ section, live: undefined })),
+    ...newSections.map((section) => ({ section, live: undefined })),
   ];
   sectionsToWrite.sort((a, b) => compareByRevision(a.section, b.section));
 
-  const keptTables = tables.filter((_, i) => !merge.has(i));
+  const keptTables = tables.filter((_, i) => !tableIndexesToMerge.has(i));
   const rowChunks: RowChunk[] = keptTables.flatMap(({ chunks }) => chunks);
-  const list = keptTables.map(({ digest }) => ({ digest, size: tableSizes.get(digest)! }));
+  const resultTables = keptTables.map(({ digest }) => ({ digest, size: tableSizes.get(digest)! }));
   let addedBytes = 0;
   for (const group of groupIntoTables(sectionsToWrite)) {
     const table = encryptTable(
@@ -69,12 +72,12 @@ export async function storeTables(
     );
     await putObject(cluster.store, tableName(cluster.id, table.digest), table.parts);
     addedBytes += table.size;
-    list.push({ digest: table.digest, size: table.size });
-    group.forEach(({ section: { columns: _, ...section }, live }, place) => {
-      rowChunks.push({ ...section, table: table.digest, section: place, live });
+    resultTables.push({ digest: table.digest, size: table.size });
+    group.forEach(({ section: { columns: _, ...section }, live }, sectionIndex) => {
+      rowChunks.push({ ...section, table: table.digest, section: sectionIndex, live });
     });
   }
-  return { rowChunks: rowChunks.sort(compareByRevision), tables: list, added: addedBytes };
+  return { rowChunks: rowChunks.sort(compareByRevision), tables: resultTables, added: addedBytes };
 }
 
 function compareByRevision(
@@ -129,8 +132,8 @@ export class FullTables {
     const { digest, size, parts } = encryptTable(this.#cluster, sections);
     await putObject(this.#cluster.store, tableName(this.#cluster.id, digest), parts);
     this.#tables.set(digest, size);
-    sections.forEach(({ columns: _, ...chunk }, place) => {
-      this.#rowChunks.push({ ...chunk, table: digest, section: place, live: undefined });
+    sections.forEach(({ columns: _, ...chunk }, sectionIndex) => {
+      this.#rowChunks.push({ ...chunk, table: digest, section: sectionIndex, live: undefined });
     });
   }
 

@@ -8,7 +8,7 @@ import {
   addEpoch,
   readSummary,
   rotateKeys,
-  snapshotName,
+  snapshotRecordName,
   type Cluster,
 } from '@etcd-kloset/kloset';
 import { withTestClock } from '@etcd-kloset/kloset/testing';
@@ -198,7 +198,7 @@ it('a commit that crashes at any request is completed by the next one, giving on
     await elsewhere.close();
     await expectIntact(request === 1);
     // Remove the record for the next round.
-    await test.storage.delete(snapshotName(test.cluster.id, id));
+    await test.storage.delete(snapshotRecordName(test.cluster.id, id));
   }
   expect((await listClusterObjects(test.cluster)).snapshots).toEqual([...before, id]);
   expect(new Set(points)).toEqual(

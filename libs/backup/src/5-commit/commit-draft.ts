@@ -13,7 +13,7 @@ import {
   preferAbortReason,
   type Observer,
   SnapshotOperationError,
-  requireSaneClock,
+  requireClockInSyncWithStore,
   timeStage,
 } from '@etcd-kloset/snapshot-io';
 import { type SnapshotDraft } from '../4-store/snapshot-draft.ts';
@@ -38,7 +38,7 @@ interface CommitOptions extends Observer {
  * record, and then checks that all objects exist. It needs only the store, and is idempotent across machines:
  * there is only ever one record, and its summary is returned.
  *
- * @param stored looks up the chunks that were still in progress when the draft was made
+ * @param findStoredChunk looks up the chunks that were still in progress when the draft was made
  * @throws SnapshotOperationError `draft.chunk-missing`, `draft.stale` (the cluster must be read again);
  * KlosetStoreError `key.ended`, `store.clock-skew`, `store.backup-too-long`, `store.incomplete`;
  * StorageError; the signal's reason
@@ -46,14 +46,14 @@ interface CommitOptions extends Observer {
 export async function commitDraft(
   cluster: Cluster,
   draft: SnapshotDraft,
-  stored: (sequence: number) => StoredChunk | undefined,
+  findStoredChunk: (sequence: number) => StoredChunk | undefined,
   options: CommitOptions = {},
 ): Promise<SnapshotSummary> {
   const { signal } = options;
   try {
     signal?.throwIfAborted();
-    requireMatchingKeys(cluster, draft);
-    return await writeTablesAndRecord(abortableCluster(cluster, signal), draft, stored, options);
+    requireSameStoreClusterAndEpoch(cluster, draft);
+    return await writeTablesAndRecord(abortableCluster(cluster, signal), draft, findStoredChunk, options);
   } catch (error) {
     throw preferAbortReason(error, signal);
   }
@@ -62,7 +62,7 @@ export async function commitDraft(
 async function writeTablesAndRecord(
   cluster: Cluster,
   draft: SnapshotDraft,
-  stored: (sequence: number) => StoredChunk | undefined,
+  findStoredChunk: (sequence: number) => StoredChunk | undefined,
   options: CommitOptions,
 ): Promise<SnapshotSummary> {
   const { now = () => new Date(), loadTable = createTableLoader(cluster, draft.tables) } = options;
@@ -76,12 +76,12 @@ async function writeTablesAndRecord(
     now: now(),
     warn: (each) => options.warn?.(each),
   });
-  const sections = buildTableSectionsFromDraft(draft, stored);
+  const sections = buildTableSectionsFromDraft(draft, findStoredChunk);
   const tableSizes = new Map(draft.tables.map(({ digest, size }) => [digest, size]));
   const warnings = [...draft.summary.warnings];
   const { newestConfig } = draft;
-  const clock = requireSaneClock(cluster.store.storage, now);
-  clock.catch(() => undefined);
+  const clockCheck = requireClockInSyncWithStore(cluster.store.storage, now);
+  clockCheck.catch(() => undefined);
   const [tables] = await Promise.all([
     storeTables(cluster, draft.rowChunks, sections, tableSizes, loadTable),
     ensureClusterConfigObject(
@@ -110,7 +110,7 @@ async function writeTablesAndRecord(
     attachmentSizes: new Map(attachmentChunks.map(({ digest, size }) => [digest, size])),
     startedAt,
     now,
-    clock,
+    clock: clockCheck,
   });
   return timeStage(options, 'commit', commitPromise);
 }
@@ -139,7 +139,10 @@ function missingChunkError({ summary }: SnapshotDraft, sequence: number): Snapsh
 }
 
 /** @throws SnapshotOperationError `draft.stale`; KlosetStoreError `key.wrong-store`, `key.wrong-cluster` */
-function requireMatchingKeys({ ring, id }: Cluster, { store, cluster, epoch, summary }: SnapshotDraft): void {
+function requireSameStoreClusterAndEpoch(
+  { ring, id }: Cluster,
+  { store, cluster, epoch, summary }: SnapshotDraft,
+): void {
   if (store !== ring.store || cluster !== id) {
     throw new KlosetStoreError(
       store === ring.store ? 'key.wrong-cluster' : 'key.wrong-store',

@@ -3,9 +3,9 @@ import {
   chunkName,
   listClusterObjects,
   decryptRecordMap,
-  readPlainRecord,
+  readRecordWithoutDecrypting,
   readSummary,
-  snapshotName,
+  snapshotRecordName,
   tableName,
   type SnapshotMap,
 } from '@etcd-kloset/kloset';
@@ -17,7 +17,7 @@ import {
   sampleSummary,
   type TestStore,
 } from '@etcd-kloset/snapshot-io/testing';
-import { requireSaneClock } from '@etcd-kloset/snapshot-io';
+import { requireClockInSyncWithStore } from '@etcd-kloset/snapshot-io';
 import { commitSnapshotRecord, type CommitInput } from './commit.ts';
 
 const MINUTE = 60_000;
@@ -83,7 +83,7 @@ describe('a snapshot is acknowledged', () => {
     await putObjects();
     const committed = await commitSnapshotRecord(input());
     expect(await readSummary(test.cluster, summary.id)).toEqual(committed);
-    const record = await readPlainRecord(test.cluster, summary.id);
+    const record = await readRecordWithoutDecrypting(test.cluster, summary.id);
     const needed = record.needs.map(({ kind, digest: each, size }) => [kind, each, size]);
     expect(needed.sort()).toEqual(
       [
@@ -94,7 +94,7 @@ describe('a snapshot is acknowledged', () => {
       ].sort(),
     );
     expect(decryptRecordMap(test.cluster, summary.id, record).rowChunks).toEqual(map.rowChunks);
-    const size = (await test.storage.get(snapshotName(test.cluster.id, summary.id))).length;
+    const size = (await test.storage.get(snapshotRecordName(test.cluster.id, summary.id))).length;
     // The record contains its own size, which can be off by the digits of that number.
     expect(Math.abs(committed.bytes.added - summary.bytes.added - size)).toBeLessThan(16);
   });
@@ -102,7 +102,7 @@ describe('a snapshot is acknowledged', () => {
   it('with each shared object listed once', async () => {
     await putObjects();
     await commitSnapshotRecord(input({ attachmentSizes: new Map([[digest('buckets'), 50]]) }));
-    expect((await readPlainRecord(test.cluster, summary.id)).needs).toHaveLength(3);
+    expect((await readRecordWithoutDecrypting(test.cluster, summary.id)).needs).toHaveLength(3);
   });
 
   it('only after checking the clock, writing the record and listing the store, in that order', async () => {
@@ -187,5 +187,5 @@ it.each([0, 5 * MINUTE, -5 * MINUTE])('a clock skew of %d ms is accepted', async
     ...bindStorageMethods(test.storage),
     now: () => Promise.resolve(new Date(now.getTime() + skew)),
   };
-  await requireSaneClock(storage, () => now);
+  await requireClockInSyncWithStore(storage, () => now);
 });

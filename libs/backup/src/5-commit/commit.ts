@@ -1,11 +1,11 @@
 import {
   KlosetStoreError,
-  listAfterCommit,
+  listObjectsAfterCommit,
   getDeletionTimings,
   putObject,
-  readPlainRecord,
+  readRecordWithoutDecrypting,
   encryptRecord,
-  snapshotName,
+  snapshotRecordName,
   withoutCacheOrOlderVersions,
   decryptRecordSummary,
   type ListAfterCommitOptions,
@@ -15,7 +15,7 @@ import {
   type SnapshotMap,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
-import { MAX_CLOCK_SKEW_MS, requireSaneClock } from '@etcd-kloset/snapshot-io';
+import { MAX_CLOCK_SKEW_MS, requireClockInSyncWithStore } from '@etcd-kloset/snapshot-io';
 
 export interface CommitInput {
   readonly cluster: Cluster;
@@ -39,7 +39,7 @@ export interface CommitInput {
  */
 export async function commitSnapshotRecord(input: CommitInput): Promise<SnapshotSummary> {
   const { cluster, summary, map, attachmentSizes, startedAt, now } = input;
-  await (input.clock ?? requireSaneClock(cluster.store.storage, now));
+  await (input.clock ?? requireClockInSyncWithStore(cluster.store.storage, now));
   const elapsedMs = now().getTime() - startedAt.getTime();
   if (elapsedMs > getDeletionTimings(cluster.store).backupMs) {
     throw new KlosetStoreError(
@@ -53,7 +53,7 @@ export async function commitSnapshotRecord(input: CommitInput): Promise<Snapshot
   }
   const neededObjects = listNeededObjects(map, attachmentSizes);
   const { parts, summary: finalSummary } = encryptRecordWithSize(cluster, summary, map, neededObjects);
-  if ((await putObject(cluster.store, snapshotName(cluster.id, summary.id), parts)) === 'exists') {
+  if ((await putObject(cluster.store, snapshotRecordName(cluster.id, summary.id), parts)) === 'exists') {
     const existingSnapshot = await confirmExistingSnapshot(cluster, summary.id);
     if (existingSnapshot !== undefined) return existingSnapshot;
   }
@@ -85,7 +85,7 @@ export async function confirmExistingSnapshot(
 
 async function tryReadRecord(cluster: Cluster, id: string): Promise<PlainRecord | undefined> {
   try {
-    return await readPlainRecord(withoutCacheOrOlderVersions(cluster), id);
+    return await readRecordWithoutDecrypting(withoutCacheOrOlderVersions(cluster), id);
   } catch (error) {
     if (error instanceof KlosetStoreError && error.code === 'object.missing') return undefined;
     throw error;
@@ -109,8 +109,8 @@ function encryptRecordWithSize(
   map: SnapshotMap,
   needs: readonly NeededObject[],
 ) {
-  const draft = encryptRecord(cluster.ring, cluster.id, summary, map, needs);
-  const size = draft.reduce((sum, part) => sum + part.length, 0);
+  const trialRecordParts = encryptRecord(cluster.ring, cluster.id, summary, map, needs);
+  const size = trialRecordParts.reduce((sum, part) => sum + part.length, 0);
   const summaryWithRecordSize = {
     ...summary,
     bytes: { ...summary.bytes, added: summary.bytes.added + size },
@@ -140,9 +140,13 @@ export async function requireRecordAndObjectsStored(
   cluster: Pick<Cluster, 'store' | 'id'>,
   id: string,
   needs: readonly NeededObject[],
-  { since, again = 'Run the backup again', ...options }: CompleteOptions = {},
+  { since, again: retryAdvice = 'Run the backup again', ...options }: CompleteOptions = {},
 ): Promise<void> {
-  const { chunks, tables, snapshots } = await listAfterCommit(cluster, new Map([[id, since]]), options);
+  const { chunks, tables, snapshots } = await listObjectsAfterCommit(
+    cluster,
+    new Map([[id, since]]),
+    options,
+  );
   const missingObjects = needs.filter(
     ({ kind, digest, size }) => (kind === 'chunk' ? chunks : tables).get(digest) !== size,
   );
@@ -154,7 +158,7 @@ export async function requireRecordAndObjectsStored(
       ? `the record of snapshot ${id} is not in the store after it was written`
       : `${missingObjects.length} objects that snapshot ${id} needs are not in the store: ${names.join(', ')}`,
     {
-      advice: `${again}, which uploads the missing objects. Also find out what deletes objects from the store.`,
+      advice: `${retryAdvice}, which uploads the missing objects. Also find out what deletes objects from the store.`,
       retryable: true,
     },
   );

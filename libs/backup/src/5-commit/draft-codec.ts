@@ -87,7 +87,7 @@ function readDraft(plain: Uint8Array): SnapshotDraft {
   const epoch = reader.varint();
   const startedAt = new Date(reader.varint());
   if (Number.isNaN(startedAt.getTime())) throw reader.malformedError('its start time is invalid');
-  const config = reader.varint();
+  const newestConfigNumber = reader.varint();
   const summary = decodeSummary(reader.lengthPrefixed());
   const [tables, bucketChunks, attachmentChunks] = [0, 1, 2].map(() =>
     Array.from({ length: reader.itemCount(33) }, () => readDigestAndSize(reader)),
@@ -106,7 +106,7 @@ function readDraft(plain: Uint8Array): SnapshotDraft {
     sections,
     bucketChunks,
     attachmentChunks,
-    newestConfig: config === 0 ? undefined : String(config).padStart(8, '0'),
+    newestConfig: newestConfigNumber === 0 ? undefined : String(newestConfigNumber).padStart(8, '0'),
   };
 }
 

@@ -17,10 +17,10 @@ import { type StoredChunk } from '../4-store/chunk-sink.ts';
 import { type Intake } from '../1-take/stream-intake.ts';
 import { storeAttachments } from '../4-store/store-buckets-and-attachments.ts';
 import {
-  compareWithOvertakenBackup,
+  findAmbiguityWithConcurrentBackup,
   findContestingSnapshotId,
   findLastUnambiguousSnapshotId,
-  findOvertakenBackup,
+  findConcurrentFirstBackup,
   isNewClusterConfirmed,
   type OwnParent,
   warnAboutAmbiguousName,
@@ -33,7 +33,7 @@ import {
 } from '../4-store/row-overlap.ts';
 import { type StoredRowsResult } from '../4-store/store-rows.ts';
 import { warnIfRowCountHalved, warnIfOtherCluster } from '../1-take/source-warnings.ts';
-import { newSnapshotId, sortAfterCorruptRecord, sortAfterParent } from './snapshot-id.ts';
+import { newSnapshotId, chooseIdTimeAfterCorruptRecord, chooseIdTimeAfterParent } from './snapshot-id.ts';
 
 /** The metadata of a snapshot that does not come from its rows. */
 export interface SnapshotFacts {
@@ -97,50 +97,57 @@ export interface ChosenParent extends Parent {
 }
 
 /** Drafts the record of a snapshot whose rows are stored. */
-export async function draftRecord(
+export async function buildSnapshotDraft(
   options: RecordOptions,
   parent: ChosenParent,
   stored: StoredRowsResult,
   scannedContent: ScannedContent,
 ): Promise<SnapshotDraft> {
   const { cluster, startedAt, signal } = options;
-  const isLive = options.readClusterRevision !== undefined;
-  const [storedAttachments, end] = await Promise.all([
+  const isFromLiveCluster = options.readClusterRevision !== undefined;
+  const [storedAttachments, storedHistoryEnd] = await Promise.all([
     storeAttachments(cluster, options.attachments, parent),
-    isLive ? readHistoryEnd(cluster, parent.summary, parent.listing.snapshots, signal) : undefined,
+    isFromLiveCluster ? readHistoryEnd(cluster, parent.summary, parent.listing.snapshots, signal) : undefined,
   ]);
   const compareRows = createRowComparison(cluster, scannedContent.sequence, parent, stored, signal);
-  const link = await linkToStoredHistory(options, end, compareRows, scannedContent);
-  const etcd = { ...options.facts.etcd, ...link };
+  const timelineLink = await detectTimelineOfLiveBackup(
+    options,
+    storedHistoryEnd,
+    compareRows,
+    scannedContent,
+  );
+  const etcd = { ...options.facts.etcd, ...timelineLink };
   const clockOffsetMs = await options.clockOffset;
   const lastCheckpoint = findCheckpoints(
     scannedContent.sequence,
     scannedContent.compactRevision,
     new Set([scannedContent.revision]),
   ).get(scannedContent.revision);
-  const insteadOf = await resolveUnambiguousSnapshot(
+  const insteadOf = await findLastUnambiguousIdIfAmbiguous(
     options,
     parent,
-    { end, link, compareRows },
+    { end: storedHistoryEnd, link: timelineLink, compareRows },
     scannedContent,
   );
   if (options.verifyChangeLog === true) await compareChangeLogWithSnapshot(options, etcd, scannedContent);
   if (options.isAlreadyCompared !== true) {
     warnIfRowCountHalved(options, parent.summary, scannedContent);
     // A concurrent backup may have stored a higher revision of the same history.
-    const isLinked =
-      (link?.linkedRevision ?? 0) > 0 &&
+    const continuesVerifiedHistory =
+      (timelineLink?.linkedRevision ?? 0) > 0 &&
       scannedContent.verdict.proof === 'proven' &&
       parent.read.rival === undefined;
     if (insteadOf !== undefined)
       await warnAboutAmbiguousName(options, options.facts, insteadOf, parent.listing.snapshots);
-    else if (!isLinked)
+    else if (!continuesVerifiedHistory)
       warnIfOtherCluster(options, options.facts, parent.read.rival ?? parent.summary, scannedContent);
   }
   options.signal?.throwIfAborted();
   const { time, isDoubted } = options.facts;
-  const afterParent = sortAfterParent(time, clockOffsetMs, parent.read.rival ?? parent.summary);
-  const idTime = isLive ? await sortAfterCorruptRecord(cluster, parent.listing.snapshots, afterParent) : time;
+  const timeAfterParent = chooseIdTimeAfterParent(time, clockOffsetMs, parent.read.rival ?? parent.summary);
+  const idTime = isFromLiveCluster
+    ? await chooseIdTimeAfterCorruptRecord(cluster, parent.listing.snapshots, timeAfterParent)
+    : time;
   const id = await newSnapshotId(cluster, parent.listing.snapshots, {
     time: idTime,
     revision: scannedContent.revision,
@@ -168,7 +175,11 @@ export async function draftRecord(
       contestedBy:
         options.isNewCluster === true
           ? undefined
-          : findContestingSnapshotId(options.facts, end?.snapshot ?? parent.summary, parent.read),
+          : findContestingSnapshotId(
+              options.facts,
+              storedHistoryEnd?.snapshot ?? parent.summary,
+              parent.read,
+            ),
     },
     rowChunks,
     tables,
@@ -180,14 +191,14 @@ export async function draftRecord(
 }
 
 /** @returns undefined unless the snapshot was taken from a running cluster */
-async function linkToStoredHistory(
+async function detectTimelineOfLiveBackup(
   { cluster, facts: { etcd }, readClusterRevision, startedAt, clockOffset }: RecordOptions,
-  end: HistoryEnd | undefined,
+  storedHistoryEnd: HistoryEnd | undefined,
   compareRows: CompareRows,
   { revision, compactRevision, sequence, verdict }: ScannedContent,
 ): Promise<TimelineLink | undefined> {
   if (readClusterRevision === undefined) return undefined;
-  return detectTimeline(end, {
+  return detectTimeline(storedHistoryEnd, {
     etcd,
     revision,
     compactRevision,
@@ -220,14 +231,14 @@ async function compareChangeLogWithSnapshot(
   for (const { after, to, hasSameLastRow } of await findDifferingSegments(cluster, observation, signal)) {
     // Retract only if the change log is certainly wrong. Otherwise the source member may be at fault, or the
     // cluster was restored, which is when restore points are needed most.
-    const isWrong = hasSameLastRow && scannedContent.verdict.proof === 'proven';
+    const isChangeLogWrong = hasSameLastRow && scannedContent.verdict.proof === 'proven';
     const reason =
       `the change log from revision ${after + 1} to ${to} differs from the data in etcd` +
-      (isWrong
+      (isChangeLogWrong
         ? ', so it is no longer used for restore points. Please report this'
         : '. A restore of the cluster or a corrupt member can cause this. If neither applies, do not restore across these revisions, and report this as a bug');
     options.warn?.(reason);
-    if (isWrong)
+    if (isChangeLogWrong)
       await ignoreObjectError(
         putRetraction(cluster, { etcdCluster: etcd.clusterId!, timeline: etcd.timeline }, [after, to + 1]),
         signal,
@@ -240,19 +251,19 @@ async function compareChangeLogWithSnapshot(
  * Determines the summary's `insteadOf`: the last unambiguous snapshot, if the cluster name has become
  * ambiguous.
  */
-async function resolveUnambiguousSnapshot(
+async function findLastUnambiguousIdIfAmbiguous(
   { cluster, facts, isAlreadyCompared, isNewCluster, signal }: RecordOptions,
   parent: ChosenParent,
   {
-    end,
-    link,
+    end: storedHistoryEnd,
+    link: timelineLink,
     compareRows,
   }: { end: HistoryEnd | undefined; link: TimelineLink | undefined; compareRows: CompareRows },
   { revision, compactRevision, total: rows, sequence }: ScannedContent,
 ): Promise<string | undefined> {
   // Prefer the last snapshot of the live cluster. The parent may be an imported file, which does not show which cluster
   // the name refers to.
-  const previousSnapshot = end?.snapshot ?? parent.summary;
+  const previousSnapshot = storedHistoryEnd?.snapshot ?? parent.summary;
   if (
     isAlreadyCompared === true ||
     isNewCluster === true ||
@@ -260,13 +271,22 @@ async function resolveUnambiguousSnapshot(
     previousSnapshot === undefined
   )
     return undefined;
-  const isContinued =
-    link !== undefined && link.linkedRevision > 0 && link.timeline === previousSnapshot.etcd.timeline;
-  const overtakenBackup = await findOvertakenBackup(cluster, previousSnapshot, parent.listing.snapshots);
-  if (isContinued && (previousSnapshot.insteadOf ?? parent.read.rival ?? overtakenBackup) === undefined)
+  const continuesPreviousTimeline =
+    timelineLink !== undefined &&
+    timelineLink.linkedRevision > 0 &&
+    timelineLink.timeline === previousSnapshot.etcd.timeline;
+  const concurrentBackup = await findConcurrentFirstBackup(
+    cluster,
+    previousSnapshot,
+    parent.listing.snapshots,
+  );
+  if (
+    continuesPreviousTimeline &&
+    (previousSnapshot.insteadOf ?? parent.read.rival ?? concurrentBackup) === undefined
+  )
     return undefined;
   const compareWithStored: CompareRows = (snapshot) =>
-    sequence && end
+    sequence && storedHistoryEnd
       ? compareWithSnapshotAndChangeLog(
           cluster,
           snapshot,
@@ -275,9 +295,9 @@ async function resolveUnambiguousSnapshot(
           signal,
         )
       : compareRows(snapshot);
-  const newcomer = {
+  const newSnapshot = {
     etcd: facts.etcd,
-    isRolledBack: end !== undefined && link?.linkedRevision === 0,
+    isRolledBack: storedHistoryEnd !== undefined && timelineLink?.linkedRevision === 0,
     time: facts.time,
     revision,
     compactRevision,
@@ -285,13 +305,13 @@ async function resolveUnambiguousSnapshot(
     compareRows: compareWithStored,
   };
   const unambiguousId =
-    (await findLastUnambiguousSnapshotId(cluster, newcomer, previousSnapshot, parent.read)) ??
-    (overtakenBackup &&
-      (await compareWithOvertakenBackup(
+    (await findLastUnambiguousSnapshotId(cluster, newSnapshot, previousSnapshot, parent.read)) ??
+    (concurrentBackup &&
+      (await findAmbiguityWithConcurrentBackup(
         cluster,
-        newcomer,
+        newSnapshot,
         previousSnapshot,
-        overtakenBackup,
+        concurrentBackup,
         parent.listing,
       )));
   return unambiguousId === undefined || (await isNewClusterConfirmed(cluster, unambiguousId))

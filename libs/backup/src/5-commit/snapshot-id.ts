@@ -17,7 +17,7 @@ import {
  * Ids order snapshots, so they take their time from the store's clock, which all hosts share. A parent's id may still be ahead of that
  * clock, and the new id then gets a time just after the parent's.
  */
-export function sortAfterParent(
+export function chooseIdTimeAfterParent(
   hostTime: Date,
   clockOffsetMs = 0,
   parent: SnapshotSummary | undefined,
@@ -31,17 +31,17 @@ export function sortAfterParent(
 }
 
 /** A snapshot with a corrupt record must not stay the latest one only because the clock of its host was ahead. */
-export async function sortAfterCorruptRecord(
+export async function chooseIdTimeAfterCorruptRecord(
   cluster: Cluster,
-  listed: readonly string[],
+  snapshotIds: readonly string[],
   time: Date,
 ): Promise<Date> {
-  const lastId = listed.findLast((id) => !isBackdatedId(id));
+  const lastId = snapshotIds.findLast((id) => !isBackdatedId(id));
   if (lastId === undefined) return time;
   const aheadMs = parseIdTime(lastId).getTime() + 1 - time.getTime();
-  const isInTheWay =
+  const isCorruptRecordAhead =
     aheadMs > 0 && aheadMs <= SKEW_MS && (await tryReadRevision(cluster, lastId)) === undefined;
-  return isInTheWay ? new Date(time.getTime() + aheadMs) : time;
+  return isCorruptRecordAhead ? new Date(time.getTime() + aheadMs) : time;
 }
 
 interface NewSnapshot {
@@ -55,19 +55,19 @@ interface NewSnapshot {
  * Generates the id of a new snapshot. Snapshots can share a time, as with files whose names give only the
  * day. Their ids then sort by revision, and for equal revisions by the order in which they were stored.
  *
- * @param listed the ids of the cluster's snapshots
+ * @param snapshotIds the ids of the cluster's snapshots
  */
 export async function newSnapshotId(
   cluster: Cluster,
-  listed: readonly string[],
+  snapshotIds: readonly string[],
   { time, revision, isDoubted = false }: NewSnapshot,
 ): Promise<string> {
   const id = isDoubted ? newBackdatedId(time) : newTimestampedId(time);
-  const sameTime = listed.filter((each) => timestampPrefix(each) === timestampPrefix(id)).sort();
-  if (sameTime.length === 0) return id;
-  const revisions = await Promise.all(sameTime.map((each) => tryReadRevision(cluster, each)));
+  const idsWithSameTime = snapshotIds.filter((each) => timestampPrefix(each) === timestampPrefix(id)).sort();
+  if (idsWithSameTime.length === 0) return id;
+  const revisions = await Promise.all(idsWithSameTime.map((each) => tryReadRevision(cluster, each)));
   const precedingIndex = revisions.findLastIndex((each) => each !== undefined && each <= revision);
-  return generateIdBetween(sameTime[precedingIndex], sameTime[precedingIndex + 1]) ?? id;
+  return generateIdBetween(idsWithSameTime[precedingIndex], idsWithSameTime[precedingIndex + 1]) ?? id;
 }
 
 async function tryReadRevision(cluster: Cluster, id: string): Promise<number | undefined> {

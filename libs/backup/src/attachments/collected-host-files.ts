@@ -6,7 +6,7 @@ import { hash } from 'node:crypto';
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import * as z from 'zod';
 import { describeError } from '@etcd-kloset/errors';
-import { encryptForOwner, type KeyRing } from '@etcd-kloset/kloset';
+import { encryptOwnerOnlyAttachment, type KeyRing } from '@etcd-kloset/kloset';
 import { type AttachPreset } from '@etcd-kloset/snapshot-io';
 import { type EncryptedAttachment } from './read-attachments.ts';
 
@@ -60,7 +60,7 @@ export class HostFileCollector {
       if (fingerprint === this.#fingerprint) return;
       const clusterId = ring.clusterIdOf(cluster);
       const encryptedFiles = files.map(({ name, mode, linkTo, bytes }) => {
-        const base64 = Buffer.from(encryptForOwner(ring, clusterId, bytes)).toString('base64');
+        const base64 = Buffer.from(encryptOwnerOnlyAttachment(ring, clusterId, bytes)).toString('base64');
         return { name, mode, linkTo, base64 };
       });
       await this.#write({ store: ring.store, clusterId, files: encryptedFiles }, fingerprint);

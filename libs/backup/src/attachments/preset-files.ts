@@ -9,7 +9,7 @@ import {
   type PresetPaths,
   listPresetPaths,
   requireNoAgeIdentity,
-  requireOrdinaryFolder,
+  requireNotDataDirOrStore,
   requireWithinSizeLimit,
 } from '@etcd-kloset/snapshot-io';
 
@@ -74,7 +74,7 @@ export async function readPresetFiles(preset: AttachPreset, root = '/'): Promise
 }
 
 async function readFoundFile({ name, file, mode, linkTo }: FoundFile): Promise<AttachmentFile> {
-  const bytes = await withReadErrors(file, () => readFile(file));
+  const bytes = await withAttachmentErrorMapping(file, () => readFile(file));
   requireNoAgeIdentity(file, bytes);
   return { name, mode, bytes, wholePath: true, linkTo };
 }
@@ -82,10 +82,10 @@ async function readFoundFile({ name, file, mode, linkTo }: FoundFile): Promise<A
 async function resolvePresetPaths(
   preset: AttachPreset,
   host: HostFiles,
-  malformed: HostError[],
+  parseErrors: HostError[],
 ): Promise<PresetPaths> {
   try {
-    return await listPresetPaths(preset, host, malformed);
+    return await listPresetPaths(preset, host, parseErrors);
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
     const { context, cause } = error;
@@ -104,7 +104,10 @@ async function listFiles(
   name: string,
   ancestorPaths: readonly string[],
 ): Promise<FoundFile[]> {
-  const hostPath = await withReadErrors(path.join(host.root, name), () => resolveHostPath(host, name).here);
+  const hostPath = await withAttachmentErrorMapping(
+    path.join(host.root, name),
+    () => resolveHostPath(host, name).here,
+  );
   const stats = await statIfExists(hostPath);
   if (stats?.isFile() === true) {
     const { mode, size } = stats;
@@ -114,8 +117,8 @@ async function listFiles(
   }
   // Sockets and pipes are skipped, because the programs that use them create them.
   if (stats?.isDirectory() !== true || ancestorPaths.includes(hostPath)) return [];
-  const entries = await withReadErrors(hostPath, () => readdir(hostPath));
-  requireOrdinaryFolder(hostPath, entries);
+  const entries = await withAttachmentErrorMapping(hostPath, () => readdir(hostPath));
+  requireNotDataDirOrStore(hostPath, entries);
   const files: FoundFile[] = [];
   for (const entry of entries.sort()) {
     files.push(...(await listFiles(host, `${name}/${entry}`, [...ancestorPaths, hostPath])));
@@ -124,14 +127,14 @@ async function listFiles(
 }
 
 /** Returns the target's name if `name` is a symlink to a file in the same folder. */
-function findSiblingLinkTarget(host: HostFiles, name: string, place: string): string | undefined {
+function findSiblingLinkTarget(host: HostFiles, name: string, resolvedPath: string): string | undefined {
   const folder = resolveHostPath(host, path.posix.dirname(name)).here;
-  const isLink = place !== path.join(folder, path.posix.basename(name));
-  return isLink && path.dirname(place) === folder ? path.basename(place) : undefined;
+  const isLink = resolvedPath !== path.join(folder, path.posix.basename(name));
+  return isLink && path.dirname(resolvedPath) === folder ? path.basename(resolvedPath) : undefined;
 }
 
 async function statIfExists(file: string): Promise<Stats | undefined> {
-  return withReadErrors(file, async () => {
+  return withAttachmentErrorMapping(file, async () => {
     try {
       return await stat(file);
     } catch (error) {
@@ -142,7 +145,7 @@ async function statIfExists(file: string): Promise<Stats | undefined> {
 }
 
 /** Runs a file operation. Any failure fails the backup, which would be useless without the requested keys. */
-async function withReadErrors<T>(file: string, read: () => T | Promise<T>): Promise<T> {
+async function withAttachmentErrorMapping<T>(file: string, read: () => T | Promise<T>): Promise<T> {
   try {
     return await read();
   } catch (cause) {

@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type AttachmentFile, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
-import { readAttachedFiles, readNamedFiles } from './read-attachments.ts';
+import { readAttachedFiles, readAttachmentsFromPaths } from './read-attachments.ts';
 
 let scratch: ScratchFolder;
 beforeEach(() => (scratch = new ScratchFolder()));
@@ -24,19 +24,19 @@ describe('files to attach', () => {
     const file = put('encryption.yaml', 'config', 0o600);
     put('pki/ca.crt', 'ca', 0o644);
     put('pki/etcd/server.key', 'key', 0o400);
-    expect(named(readNamedFiles([file, inFolder('pki')]))).toEqual([
+    expect(named(readAttachmentsFromPaths([file, inFolder('pki')]))).toEqual([
       ['encryption.yaml', 0o600, 'config'],
       ['pki/ca.crt', 0o644, 'ca'],
       ['pki/etcd/server.key', 0o400, 'key'],
     ]);
-    expect(readNamedFiles([])).toEqual([]);
+    expect(readAttachmentsFromPaths([])).toEqual([]);
   });
 
   it('are read only once from a Kubernetes volume, which contains each file twice', () => {
     put('secret/..2026/token', 'x');
     symlinkSync('..2026', inFolder('secret/..data'));
     symlinkSync('..data/token', inFolder('secret/token'));
-    expect(named(readNamedFiles([inFolder('secret')]))).toEqual([['secret/token', 0o644, 'x']]);
+    expect(named(readAttachmentsFromPaths([inFolder('secret')]))).toEqual([['secret/token', 0o644, 'x']]);
   });
 
   it('are all stored, with a warning for those that do not belong in a store', async () => {
@@ -81,7 +81,7 @@ describe('files to attach', () => {
   ])('are rejected when one %s', (_, make, reason) => {
     let failure: unknown;
     try {
-      readNamedFiles(make());
+      readAttachmentsFromPaths(make());
     } catch (error) {
       failure = error;
     }

@@ -9,7 +9,7 @@ import {
   requireWithinSizeLimit,
 } from '@etcd-kloset/snapshot-io';
 
-/** A file that `encryptForOwner` encrypted for this store and cluster. */
+/** A file that `encryptOwnerOnlyAttachment` encrypted for this store and cluster. */
 export interface EncryptedAttachment extends Partial<Pick<AttachmentFile, 'mode' | 'wholePath' | 'linkTo'>> {
   readonly name: string;
   readonly encrypted: Uint8Array;
@@ -31,7 +31,7 @@ export async function readAttachedFiles(
   { attach = [], encryptedAttachments = [], attachPreset, attachRoot }: AttachOptions,
   { note, warn }: Observer,
 ): Promise<AttachmentFile[]> {
-  const namedFiles = readNamedFiles(attach);
+  const namedFiles = readAttachmentsFromPaths(attach);
   for (const namedFile of namedFiles) {
     const warning = suspiciousAttachmentWarning(namedFile);
     if (warning !== undefined) warn?.(warning);
@@ -60,7 +60,7 @@ export async function readAttachedFiles(
  * time under such a name.
  * @throws SnapshotOperationError `backup.bad-attachment`
  */
-export function readNamedFiles(paths: readonly string[]): AttachmentFile[] {
+export function readAttachmentsFromPaths(paths: readonly string[]): AttachmentFile[] {
   const foundFiles = paths.flatMap((each) =>
     listFiles(path.resolve(each), path.basename(path.resolve(each))),
   );
@@ -71,7 +71,7 @@ export function readNamedFiles(paths: readonly string[]): AttachmentFile[] {
   }
   requireWithinSizeLimit(foundFiles);
   return foundFiles.map(({ name, file, mode }) => {
-    return { name, mode, bytes: withReadErrors(file, () => readFileSync(file)) };
+    return { name, mode, bytes: withAttachmentErrorMapping(file, () => readFileSync(file)) };
   });
 }
 
@@ -83,18 +83,18 @@ interface FoundFile {
 }
 
 function listFiles(file: string, name: string): FoundFile[] {
-  const stat = withReadErrors(file, () => statSync(file));
+  const stat = withAttachmentErrorMapping(file, () => statSync(file));
   if (stat.isFile()) return [{ name, file, mode: stat.mode & 0o777, size: stat.size }];
   if (!stat.isDirectory()) throw badAttachmentError(`${file} is neither a file nor a folder`);
-  return withReadErrors(file, () => readdirSync(file))
+  return withAttachmentErrorMapping(file, () => readdirSync(file))
     .filter((entry) => !entry.startsWith('..'))
     .sort()
     .flatMap((entry) => {
       const childPath = path.join(file, entry);
       // A symlink to a folder could form a loop.
       if (
-        withReadErrors(childPath, () => lstatSync(childPath)).isSymbolicLink() &&
-        withReadErrors(childPath, () => statSync(childPath)).isDirectory()
+        withAttachmentErrorMapping(childPath, () => lstatSync(childPath)).isSymbolicLink() &&
+        withAttachmentErrorMapping(childPath, () => statSync(childPath)).isDirectory()
       ) {
         throw badAttachmentError(`${childPath} is a link to a folder: attach that folder separately`);
       }
@@ -102,7 +102,7 @@ function listFiles(file: string, name: string): FoundFile[] {
     });
 }
 
-function withReadErrors<T>(file: string, read: () => T): T {
+function withAttachmentErrorMapping<T>(file: string, read: () => T): T {
   try {
     return read();
   } catch (cause) {

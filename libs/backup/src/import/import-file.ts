@@ -8,7 +8,7 @@ import {
   truncatedFileError,
   corruptFileError,
   inspectDatabaseHead,
-  formatNames,
+  summarizeEntryNames,
   HEAD_BYTES,
   notADatabaseError,
   type Observer,
@@ -17,7 +17,7 @@ import {
   type Packing,
   SnapshotOperationError,
   type WorkerThreads,
-  requireSaneClock,
+  requireClockInSyncWithStore,
   consumeFirstBytes,
   throttleProgress,
   TRAILER_BYTES,
@@ -30,7 +30,7 @@ import { type Intake, StreamIntake } from '../1-take/stream-intake.ts';
 import { renewKeyFileCopies, readParent } from '../4-store/parent-snapshot.ts';
 import { commitDraft } from '../5-commit/commit-draft.ts';
 import { createBackupThreads } from '../draft-snapshot.ts';
-import { makeDraft } from '../stream-to-draft.ts';
+import { storeChunksAndDraftRecord } from '../stream-to-draft.ts';
 import { determineSnapshotTime, type SnapshotTime } from './snapshot-time.ts';
 
 export interface ImportOptions extends Observer, AttachOptions {
@@ -110,27 +110,30 @@ export async function importSnapshot(
     const input = options.input && signal ? addAbortSignal(signal, options.input) : options.input;
     packedFile = await openPackedFile(file, { input, attached: attachedFiles });
     const snapshotTime = determineSnapshotTime({ ...packedFile, given: options.time, now: startedAt });
-    await requireSaneClock(cluster.store.storage, now);
-    intake = await ingestFile(packedFile, options, threads, ring.idKey(cluster.id, ring.epoch));
-    const doubt = describeChecksumMismatch(intake, file);
-    if (doubt !== undefined && options.skipHashCheck !== true) throw digestMismatchError(doubt);
+    await requireClockInSyncWithStore(cluster.store.storage, now);
+    intake = await spoolAndScanFile(packedFile, options, threads, ring.idKey(cluster.id, ring.epoch));
+    const checksumMismatch = describeChecksumMismatch(intake, file);
+    if (checksumMismatch !== undefined && options.skipHashCheck !== true)
+      throw digestMismatchError(checksumMismatch);
     requireReadableByEtcd(intake, file);
-    const { attachments: fromArchive, leftOut } = packedFile.others;
-    const names = fromArchive.map(({ name }) => name);
+    const { attachments: archiveAttachments, leftOut } = packedFile.others;
+    const names = archiveAttachments.map(({ name }) => name);
     if (leftOut.length > 0)
-      warn(`keep ${file}, because these files in it are not stored: ${formatNames(leftOut)}`);
-    const existingImport = findAlreadyImported?.(intake.sha256, names);
-    if (existingImport !== undefined) return { present: existingImport };
-    if (names.length > 0) note?.(`attaching the other files of ${file}: ${formatNames(names)}`);
-    if (doubt !== undefined)
-      warn(`${doubt}. It is stored, but never counts as the latest snapshot: restore it by its id`);
+      warn(`keep ${file}, because these files in it are not stored: ${summarizeEntryNames(leftOut)}`);
+    const existingSnapshotId = findAlreadyImported?.(intake.sha256, names);
+    if (existingSnapshotId !== undefined) return { present: existingSnapshotId };
+    if (names.length > 0) note?.(`attaching the other files of ${file}: ${summarizeEntryNames(names)}`);
+    if (checksumMismatch !== undefined)
+      warn(
+        `${checksumMismatch}. It is stored, but never counts as the latest snapshot: restore it by its id`,
+      );
     const { analysis } = intake;
     const storageVersion = analysis.decoded ? analysis.storageVersion : undefined;
     const sink = createLocalSink(cluster, threads);
     const parent = readParent(cluster, warn, snapshotTime.time);
     // Awaited after the commit, so that a failure of the draft is reported first.
     const keyFileRenewal = renewKeyFileCopies(Promise.resolve(cluster), parent);
-    const { draft, loadTable } = await makeDraft({
+    const { draft, loadTable } = await storeChunksAndDraftRecord({
       progress,
       note,
       warn,
@@ -148,7 +151,7 @@ export async function importSnapshot(
           alarms: [],
         },
         revisionAtLeast: 0,
-        isDoubted: doubt !== undefined,
+        isDoubted: checksumMismatch !== undefined,
         labels: options.labels ?? {},
       },
       prove: () =>
@@ -159,7 +162,7 @@ export async function importSnapshot(
         buildUnverifiedVerdict(`the file was stored as an opaque snapshot: ${reason}`, []),
       isNewCluster: options.isNewCluster,
       warnings,
-      attachments: [...attachedFiles, ...fromArchive],
+      attachments: [...attachedFiles, ...archiveAttachments],
       parent,
       spoolFolder: options.spoolFolder,
       startedAt,
@@ -181,7 +184,7 @@ export async function importSnapshot(
   }
 }
 
-async function ingestFile(
+async function spoolAndScanFile(
   packed: PackedFile,
   { spoolFolder, skipHashCheck, signal, ...observer }: ImportOptions,
   threads: WorkerThreads,
@@ -208,7 +211,7 @@ async function ingestFile(
       progress({ stage: 'stream', bytes, expected: Math.max(bytes, expectedBytes) });
     }
     requireNotTruncated(bytes, minimumBytes, file, skipHashCheck);
-    return await unlessAborted(intake.finish(sizeImpliesTrailer(bytes)), signal);
+    return await unlessAborted(intake.finish(sizeImpliesTrailingChecksum(bytes)), signal);
   } catch (error) {
     // Close the threads first, because they use the spool file that the intake closes.
     await threads.close();
@@ -241,14 +244,14 @@ function computeMinimumDatabaseSize(head: Uint8Array, file: string): number {
   }
 }
 
-function sizeImpliesTrailer(bytes: number): boolean {
+function sizeImpliesTrailingChecksum(bytes: number): boolean {
   return bytes % ALIGNMENT === TRAILER_BYTES;
 }
 
 function requireNotTruncated(bytes: number, minimumBytes: number, file: string, skipHashCheck = false): void {
   if (bytes < minimumBytes)
     throw truncatedFileError(file, `it has ${bytes} bytes, but its database needs ${minimumBytes}`);
-  if (!sizeImpliesTrailer(bytes) && !skipHashCheck) throw noTrailerError(file);
+  if (!sizeImpliesTrailingChecksum(bytes) && !skipHashCheck) throw missingChecksumError(file);
 }
 
 /** Describes a checksum mismatch. Returns undefined if the trailing checksum matches or the file has no checksum. */
@@ -285,7 +288,7 @@ function tooLargeError(file: string, minimumBytes: number): SnapshotOperationErr
   );
 }
 
-function noTrailerError(file: string): SnapshotOperationError {
+function missingChecksumError(file: string): SnapshotOperationError {
   return new SnapshotOperationError(
     'backup.no-trailer',
     `${file} does not end with a SHA-256 checksum, so it is not a complete file from "etcdctl snapshot save"`,

@@ -89,11 +89,11 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
     signal?.throwIfAborted();
     onFile?.(file, { at: index + 1, of: foundFiles.length });
     try {
-      const existingImport = digest === undefined ? undefined : findAlreadyImported(digest, []);
+      const existingSnapshotId = digest === undefined ? undefined : findAlreadyImported(digest, []);
       const result =
-        existingImport === undefined
+        existingSnapshotId === undefined
           ? await importSnapshot({ ...options, file }, findAlreadyImported)
-          : { present: existingImport };
+          : { present: existingSnapshotId };
       if ('present' in result) {
         recordOutcome({ file, state: 'present', snapshot: result.present });
         continue;
@@ -114,15 +114,15 @@ const PARTIAL_DOWNLOAD = /\.(part|partial|tmp|crdownload|filepart)$/i;
 
 /** @throws the error if it is not specific to this file */
 function classifyFailure(file: string, error: unknown): FileOutcome {
-  const isOfFile =
+  const isFileSpecificError =
     error instanceof SnapshotOperationError || (error as NodeJS.ErrnoException).syscall !== undefined;
-  if (!isOfFile) throw error;
+  if (!isFileSpecificError) throw error;
   const { code, cause } = error as { readonly code?: string; readonly cause?: unknown };
   // An unreadable file might be a snapshot, so it counts as failed.
-  const isKnown = (cause as NodeJS.ErrnoException | undefined)?.syscall === undefined;
-  const isNone =
-    (code === 'import.bad-file' && isKnown) || (code === 'import.cut-off' && PARTIAL_DOWNLOAD.test(file));
-  return { file, state: isNone ? 'passed-over' : 'failed', error };
+  const wasReadable = (cause as NodeJS.ErrnoException | undefined)?.syscall === undefined;
+  const isNotSnapshot =
+    (code === 'import.bad-file' && wasReadable) || (code === 'import.cut-off' && PARTIAL_DOWNLOAD.test(file));
+  return { file, state: isNotSnapshot ? 'passed-over' : 'failed', error };
 }
 
 /** The recursive listing of a folder. */
@@ -180,14 +180,14 @@ async function inspectFile(file: string, now: Date): Promise<FoundFile> {
     return {
       file,
       madeAt: determineSnapshotTime({ ...packedFile, now }),
-      digest: await readTrailer(packedFile),
+      digest: await readTrailingChecksum(packedFile),
     };
   } finally {
     await packedFile.close();
   }
 }
 
-async function readTrailer({ file, packing, size }: PackedFile): Promise<string | undefined> {
+async function readTrailingChecksum({ file, packing, size }: PackedFile): Promise<string | undefined> {
   if (packing !== 'none' || size === undefined || size < TRAILER_BYTES) return undefined;
   const handle = await open(file, 'r');
   try {

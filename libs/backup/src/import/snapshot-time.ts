@@ -36,7 +36,14 @@ const EARLIEST_SNAPSHOT_TIME = new Date('2014-01-01');
  * then.
  * @throws SnapshotOperationError `import.no-time` if the time is ambiguous, unknown or in the future
  */
-export function determineSnapshotTime({ file, given, entry, kept, modified, now }: TimeClues): SnapshotTime {
+export function determineSnapshotTime({
+  file,
+  given,
+  entry,
+  kept: archiveEntryTime,
+  modified,
+  now,
+}: TimeClues): SnapshotTime {
   if (given !== undefined) return { time: given, from: 'option', how: 'as given with --time' };
   const latestAllowedMs = now.getTime() + MAX_CLOCK_SKEW_MS;
   const names = [
@@ -53,10 +60,18 @@ export function determineSnapshotTime({ file, given, entry, kept, modified, now 
     // Folder names contain many kinds of numbers, so a date counts only together with a time of day.
     const times = index === 2 ? pastTimes.filter(({ isDay }) => !isDay) : pastTimes;
     if (times.length > 0)
-      return resolveTimeInFileName(chooseTimeInFileName(times, modified, file), whose, modified, now);
+      return toSnapshotTime(chooseTimeInFileName(times, modified, file), whose, modified, now);
   }
-  if (kept !== undefined && kept >= EARLIEST_SNAPSHOT_TIME && kept.getTime() <= latestAllowedMs) {
-    return { time: pickEarlierDate(kept, now), from: 'archive', how: 'as recorded in the archive' };
+  if (
+    archiveEntryTime !== undefined &&
+    archiveEntryTime >= EARLIEST_SNAPSHOT_TIME &&
+    archiveEntryTime.getTime() <= latestAllowedMs
+  ) {
+    return {
+      time: pickEarlierDate(archiveEntryTime, now),
+      from: 'archive',
+      how: 'as recorded in the archive',
+    };
   }
   if (modified === undefined) {
     // Do not default to the current time, because an old snapshot would then count as the latest one.
@@ -78,7 +93,7 @@ export function determineSnapshotTime({ file, given, entry, kept, modified, now 
   };
 }
 
-function resolveTimeInFileName(
+function toSnapshotTime(
   namedTime: NamedTime,
   nameDescription: string,
   modified: Date | undefined,
@@ -121,13 +136,12 @@ function chooseTimeInFileName(
 
 /**
  * Checks a time found in the file name against the modification time. Writing the file may take up to an hour, and a
- * time without a
- * zone may be any local time.
+ * time without a zone may be any local time.
  */
 function matchesModificationTime({ time, hasZone, isDay }: NamedTime, modified: Date): boolean {
-  const slack = hasZone ? 0 : 14 * HOUR_MS;
+  const timeZoneToleranceMs = hasZone ? 0 : 14 * HOUR_MS;
   const offsetMs = modified.getTime() - time.getTime();
-  return offsetMs >= -slack && offsetMs <= slack + (isDay ? 24 : 1) * HOUR_MS;
+  return offsetMs >= -timeZoneToleranceMs && offsetMs <= timeZoneToleranceMs + (isDay ? 24 : 1) * HOUR_MS;
 }
 
 function pickEarlierDate(a: Date, b: Date): Date {
@@ -191,7 +205,7 @@ type Groups = Readonly<Record<string, string | undefined>>;
 export function findTimesInName(name: string): readonly NamedTime[] {
   for (const pattern of TIME_IS_LAST) {
     const seconds = pattern.exec(name)?.groups?.['seconds'];
-    if (seconds !== undefined) return [toEpochNamedTime(seconds, Number(seconds) * 1000)];
+    if (seconds !== undefined) return [fromUnixTimestamp(seconds, Number(seconds) * 1000)];
   }
   const namedTimes: NamedTime[] = [];
   // Remove each match, so that a later pattern cannot match the same digits.
@@ -213,7 +227,7 @@ export function findTimesInName(name: string): readonly NamedTime[] {
     ...(first === second ? [] : parseDate(text, year!, first!, second!)),
   ]);
   extractTimes(EPOCH, ({ seconds, ms }, text) => [
-    toEpochNamedTime(text, Number(seconds) * 1000 + Number(ms ?? 0)),
+    fromUnixTimestamp(text, Number(seconds) * 1000 + Number(ms ?? 0)),
   ]);
   return removeDuplicates(namedTimes);
 }
@@ -231,7 +245,7 @@ function parseDate(text: string, year: string, month: string, day: string): Name
   return isValidDate(date) ? [{ time: new Date(date), text, hasZone: false, isDay: true }] : [];
 }
 
-function toEpochNamedTime(text: string, ms: number): NamedTime {
+function fromUnixTimestamp(text: string, ms: number): NamedTime {
   return { time: new Date(ms), text, hasZone: true, isDay: false };
 }
 
@@ -247,8 +261,8 @@ function removeDuplicates(times: readonly NamedTime[]): readonly NamedTime[] {
   const isWithinDay = (day: NamedTime, { time, hasZone }: NamedTime): boolean => {
     const offsetMs = time.getTime() - day.time.getTime();
     // The date may be in any time zone.
-    const slack = hasZone ? 14 * HOUR_MS : 0;
-    return offsetMs >= -slack && offsetMs < 24 * HOUR_MS + slack;
+    const timeZoneToleranceMs = hasZone ? 14 * HOUR_MS : 0;
+    return offsetMs >= -timeZoneToleranceMs && offsetMs < 24 * HOUR_MS + timeZoneToleranceMs;
   };
   const keptTimes = times.filter(
     (each) => !each.isDay || !exactTimes.some((exactTime) => isWithinDay(each, exactTime)),

@@ -10,7 +10,7 @@ import {
   LiveKeyRevisions,
   type MixedRows,
   NEWEST,
-  unknownKeysError,
+  keysNotInParentError,
   type ParentRows,
   matchParentRows,
   SUPERSEDED,
@@ -85,23 +85,24 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
   const oldestRevision = await client.oldestRevision(precedingRevision, reachedRevision);
   const keepsParentRows = oldestRevision === precedingRevision;
   const startRevision = Math.max(oldestRevision, parent.revision);
-  const listedAt = keepsParentRows ? startRevision : Math.min(startRevision + 1, reachedRevision);
+  const listingRevision = keepsParentRows ? startRevision : Math.min(startRevision + 1, reachedRevision);
 
   const {
     written,
     living: liveKeys,
     listed: listedRows,
     keptOfKubernetes,
-  } = await watchWritesAndListKeys(options, startRevision, listedAt);
+  } = await watchWritesAndListKeys(options, startRevision, listingRevision);
   spooledRows.flush();
   // A member serves no listings while it computes a hash, so request this one now, while the tables are being
   // read.
-  const initialHash = keepsParentRows || listedAt === reachedRevision ? undefined : options.hashAt(listedAt);
+  const historyStartHash =
+    keepsParentRows || listingRevision === reachedRevision ? undefined : options.hashAt(listingRevision);
   // It is awaited later, unless an earlier step fails.
-  initialHash?.catch(() => undefined);
+  historyStartHash?.catch(() => undefined);
 
-  const initialRowCount = spooledRows.log.count;
-  const keptRows = await matchParentRows(
+  const spooledRowCount = spooledRows.log.count;
+  const matchedParentRows = await matchParentRows(
     parent,
     liveKeys.sorted(),
     keepsParentRows,
@@ -109,18 +110,21 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
     loadTable,
     signal,
   );
-  if (keptRows.mixed.size > 0)
-    await resolveMixedTransactions(options, keptRows, initialRowCount, { revision: listedAt, written });
+  if (matchedParentRows.mixed.size > 0)
+    await resolveMixedTransactions(options, matchedParentRows, spooledRowCount, {
+      revision: listingRevision,
+      written,
+    });
 
   const [rows, addedRows] = [new RowRuns(spooledRows.log), new RowRuns(spooledRows.log)];
-  const newestPositions = new Positions(keptRows.states.length + initialRowCount);
+  const newestPositions = new Positions(matchedParentRows.states.length + spooledRowCount);
   const addRow = (place: number, isNewest: boolean): void => {
     if (isNewest) newestPositions.addRow(rows.count);
     rows.add(place, 1);
-    if (place < initialRowCount) addedRows.add(place, 1);
+    if (place < spooledRowCount) addedRows.add(place, 1);
   };
-  keptRows.states.forEach((state, row) => {
-    if (state !== GONE) addRow(initialRowCount + row, state === NEWEST);
+  matchedParentRows.states.forEach((state, row) => {
+    if (state !== GONE) addRow(spooledRowCount + row, state === NEWEST);
   });
   for (const { place: rowIndex, key } of listedRows) addRow(rowIndex, !written.keys.has(key));
   const lastWriteRows = new Set(written.keys.values());
@@ -131,10 +135,10 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
     added: addedRows,
     keepsParentRows,
     keptOfKubernetes,
-    beginning: initialHash,
+    beginning: historyStartHash,
     // An etcd that has never been written to is at revision 1, but its snapshots have revision 0.
     revision: reachedRevision === 1 ? parent.revision : reachedRevision,
-    compactRevision: keepsParentRows ? parent.compactRevision : listedAt,
+    compactRevision: keepsParentRows ? parent.compactRevision : listingRevision,
     compacted: keepsParentRows ? parent.compacted : startRevision,
   };
 }
@@ -162,8 +166,8 @@ interface ListedRow {
  */
 async function watchWritesAndListKeys(
   options: AssembleRowsOptions,
-  since: number,
-  listedAt: number,
+  watchAfterRevision: number,
+  listingRevision: number,
 ): Promise<Listed & { readonly written: Written }> {
   const { client, reached: reachedRevision, spooled: spooledRows, maxBytes } = options;
   const failureController = new AbortController();
@@ -173,12 +177,17 @@ async function watchWritesAndListKeys(
   ]);
   const pendingWrites = watchWrites(
     client,
-    { after: since, to: reachedRevision },
+    { after: watchAfterRevision, to: reachedRevision },
     spooledRows,
     maxBytes,
     signal,
   );
-  const listing = listKeys({ ...options, signal }, since, listedAt, pendingWrites);
+  const listing = listKeysAndSpoolChangedRows(
+    { ...options, signal },
+    watchAfterRevision,
+    listingRevision,
+    pendingWrites,
+  );
   // Wait for both, so that neither writes to the spool after this function has returned.
   await Promise.all(
     [pendingWrites, listing].map((each) => each.catch((error: unknown) => failureController.abort(error))),
@@ -190,10 +199,10 @@ async function watchWritesAndListKeys(
 /** How many pages of keys are buffered until the watch shows which of the keys were rewritten. */
 const MAX_BUFFERED_PAGES = 16;
 
-async function listKeys(
+async function listKeysAndSpoolChangedRows(
   { client, parent, spooled, maxBytes, placeOf, signal }: AssembleRowsOptions,
-  since: number,
-  listedAt: number,
+  watchAfterRevision: number,
+  listingRevision: number,
   pendingWrites: Promise<Written>,
 ): Promise<Listed> {
   const liveRevisions = new LiveKeyRevisions();
@@ -211,14 +220,14 @@ async function listKeys(
     }
   };
   const listedRows: ListedRow[] = [];
-  for await (const page of listLiveKeys(client, listedAt, parent.rowBytes, signal)) {
+  for await (const page of listLiveKeys(client, listingRevision, parent.rowBytes, signal)) {
     if (pendingPages.push(page) > MAX_BUFFERED_PAGES) processBufferedPages(await pendingWrites);
-    const deferredKeys: Uint8Array[] = [];
-    // Keys written after `since` come from the watch.
+    const keysToFetch: Uint8Array[] = [];
+    // Keys written after `watchAfterRevision` come from the watch.
     for (let i = 0; i < page.count; i++)
-      if (page.revisions[i]! > parent.revision && page.revisions[i]! <= since)
-        deferredKeys.push(getKeyAtIndex(page, i));
-    for await (const keys of client.readIndividualKeys(deferredKeys, BigInt(listedAt))) {
+      if (page.revisions[i]! > parent.revision && page.revisions[i]! <= watchAfterRevision)
+        keysToFetch.push(getKeyAtIndex(page, i));
+    for await (const keys of client.readIndividualKeys(keysToFetch, BigInt(listingRevision))) {
       for (const storedKey of keys) {
         const subRevision = placeOf(storedKey);
         const { key, value } = encodeKeyAsRow(storedKey, subRevision);
@@ -264,27 +273,27 @@ class Positions implements PositionSet {
 /**
  * Resolves the parent's transactions in which only some keys were deleted or rewritten. It reads the
  * remaining keys and identifies their rows by row hash.
- * @param first the log position of the parent's first row
+ * @param firstParentRowPosition the log position of the parent's first row
  */
 async function resolveMixedTransactions(
   { client, parent, spooled, maxBytes, signal }: AssembleRowsOptions,
   { states, mixed }: ParentRows,
-  first: number,
+  firstParentRowPosition: number,
   { revision, written }: { readonly revision: number; readonly written: Written },
 ): Promise<void> {
-  let readCount = 0;
+  let bytesRead = 0;
   for await (const page of listLiveKeys(client, revision, parent.rowBytes, signal)) {
     const ambiguousKeys = Array.from({ length: page.count }, (_, i) => i)
       .filter((i) => mixed.has(page.revisions[i]!))
       .map((i) => getKeyAtIndex(page, i));
     for await (const keys of client.readIndividualKeys(ambiguousKeys, BigInt(revision))) {
       for (const key of keys) {
-        readCount += key.value.length;
+        bytesRead += key.value.length;
         const row = findRowByHash(spooled, mixed.get(Number(key.modRevision))!, key);
-        if (row === undefined) throw unknownKeysError(parent.id);
-        states[row - first] = written.keys.has(key.key) ? SUPERSEDED : NEWEST;
+        if (row === undefined) throw keysNotInParentError(parent.id);
+        states[row - firstParentRowPosition] = written.keys.has(key.key) ? SUPERSEDED : NEWEST;
       }
-      if (readCount > maxBytes) throw tooManyChangesError();
+      if (bytesRead > maxBytes) throw tooManyChangesError();
     }
   }
 }

@@ -5,9 +5,9 @@ import { rebuildBuckets, summarizeBuckets } from '../4-store/rebuild-incremental
 import { type ChunkSink } from '../4-store/chunk-sink.ts';
 import { selectReusableParentChunks, type ReadParent } from '../4-store/parent-snapshot.ts';
 import { type MadeDraft } from '../4-store/snapshot-draft.ts';
-import { storeAddedRows } from '../4-store/store-decoded-rows.ts';
+import { storeIncrementalRows } from '../4-store/store-decoded-rows.ts';
 import { storeBuckets } from '../4-store/store-buckets-and-attachments.ts';
-import { draftRecord, type RecordOptions, createWarnCallback } from '../5-commit/draft-record.ts';
+import { buildSnapshotDraft, type RecordOptions, createWarnCallback } from '../5-commit/draft-record.ts';
 import { type ReadChanges } from './read-changes.ts';
 
 interface DraftChangesOptions extends Omit<RecordOptions, 'intake'> {
@@ -30,7 +30,7 @@ export async function storeChangesAndDraftRecord(
     changes.leases,
   );
   const reusedRowCount = rows.count - changes.added.count;
-  const storePromise = storeAddedRows(
+  const storePromise = storeIncrementalRows(
     { ...options, intake: spooledRows },
     { rows, known: reusedRowCount },
     { chunks: parent.chunks, tables: map.tables },
@@ -40,14 +40,14 @@ export async function storeChangesAndDraftRecord(
     storeBuckets(cluster, rebuiltBuckets),
   ]);
   const bytes = sumRowBytes(rows);
-  const key = { rows: rows.count, bytes, crc: new StatusHash().addRows(rows).value() };
+  const keyBucketSummary = { rows: rows.count, bytes, crc: new StatusHash().addRows(rows).value() };
   const { buckets, statusHash } = summarizeBuckets(
     { basis, buckets: parentSummary.buckets },
     rebuiltBuckets,
-    key,
+    keyBucketSummary,
   );
   const intake = { size: changes.databaseBytes, sha256: '', trailer: undefined };
-  const draft = await draftRecord({ ...options, intake }, reusableParent, storedRows, {
+  const draft = await buildSnapshotDraft({ ...options, intake }, reusableParent, storedRows, {
     encoding: 'rows',
     revision,
     compactRevision,
@@ -92,15 +92,15 @@ type Encrypted = KubernetesFindings['encrypted'][number];
  * Encryption keys that are no longer in use may stay listed until the next full snapshot.
  */
 function mergeKubernetesFindings(
-  before: SnapshotSummary['kubernetes'],
+  parentFindings: SnapshotSummary['kubernetes'],
   added: KubernetesFindings | undefined,
   { keepsParentRows, keptOfKubernetes }: Pick<ReadChanges, 'keepsParentRows' | 'keptOfKubernetes'>,
 ): KubernetesFindings | undefined {
-  const keys = (keepsParentRows ? (before?.keys ?? 0) : keptOfKubernetes) + (added?.keys ?? 0);
-  if (keys === 0) return undefined;
+  const keyCount = (keepsParentRows ? (parentFindings?.keys ?? 0) : keptOfKubernetes) + (added?.keys ?? 0);
+  if (keyCount === 0) return undefined;
   const buildEncryptionKeyId = ({ provider, key }: Encrypted): string => JSON.stringify([provider, key]);
   const encryptionKeysById = new Map(
-    before?.encrypted.map((each) => [
+    parentFindings?.encrypted.map((each) => [
       buildEncryptionKeyId(each),
       keepsParentRows ? each : { ...each, values: 0 },
     ]),
@@ -113,6 +113,6 @@ function mergeKubernetesFindings(
       values: knownEntry?.values === 0 ? 0 : (knownEntry?.values ?? 0) + encryptionKey.values,
     });
   }
-  const prefixes = new Set([...(before?.prefixes ?? []), ...(added?.prefixes ?? [])]);
-  return { keys, prefixes: [...prefixes].sort(), encrypted: [...encryptionKeysById.values()] };
+  const prefixes = new Set([...(parentFindings?.prefixes ?? []), ...(added?.prefixes ?? [])]);
+  return { keys: keyCount, prefixes: [...prefixes].sort(), encrypted: [...encryptionKeysById.values()] };
 }

@@ -15,7 +15,7 @@ import {
   deriveSnapshotAtRevision,
   openSnapshot,
   restoreToFile,
-  readStoredLeases,
+  readStoredLeaseTtls,
 } from '@etcd-kloset/restore';
 import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { commitDraft } from '../5-commit/commit-draft.ts';
@@ -94,7 +94,7 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
     await client.compact(after, true);
     const live = await client.hashKV();
     const opened = await openSnapshot(test.cluster.store, test.ring, same.id);
-    expect((await readStoredLeases(opened)).get(lease)).toBe(1234);
+    expect((await readStoredLeaseTtls(opened)).get(lease)).toBe(1234);
     const file = path.join(test.folder, 'restored.db');
     expect(await restoreToFile(opened, file)).toMatchObject({ statusHash: same.statusHash });
     const restored = await RestoredEtcd.fromFile(tools, file);

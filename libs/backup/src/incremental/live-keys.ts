@@ -47,15 +47,15 @@ export function encodeKeyAsRow(
   { key, createRevision, modRevision, version, lease, value }: StoredKey,
   sub: number,
 ): { readonly key: Uint8Array; readonly value: Uint8Array } {
-  const numbers = {
+  const numericFields = {
     createRevision: Number(createRevision),
     modRevision: Number(modRevision),
     version: Number(version),
     lease,
   };
-  const revision = Buffer.alloc(REVISION_KEY_SIZE);
-  writeRevisionKey(revision, 0, numbers.modRevision, sub, false);
-  const rowValue = Buffer.alloc(computeKeyValueSize(numbers, key.length, value.length));
-  writeKeyValue(rowValue, 0, key, numbers, value);
-  return { key: revision, value: rowValue };
+  const revisionKey = Buffer.alloc(REVISION_KEY_SIZE);
+  writeRevisionKey(revisionKey, 0, numericFields.modRevision, sub, false);
+  const rowValue = Buffer.alloc(computeKeyValueSize(numericFields, key.length, value.length));
+  writeKeyValue(rowValue, 0, key, numericFields, value);
+  return { key: revisionKey, value: rowValue };
 }

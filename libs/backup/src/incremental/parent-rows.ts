@@ -70,14 +70,14 @@ export interface ParentRows {
  * Determines which rows of the parent snapshot the cluster still has. No values are read: the revisions in
  * the parent's tables are matched with the mod revisions of the cluster's keys.
  * @param liveRevisions the result of {@link LiveKeyRevisions.sorted}
- * @param keepsAll whether superseded rows are kept, because etcd has not compacted them
+ * @param keepsSupersededRows whether superseded rows are kept, because etcd has not compacted them
  * @param log receives the parent's rows
  * @throws FullSnapshotNeeded if the cluster has old keys that the parent lacks
  */
 export async function matchParentRows(
   { id, chunks, total }: ParentSnapshot,
   liveRevisions: Float64Array,
-  keepsAll: boolean,
+  keepsSupersededRows: boolean,
   log: RowLog,
   loadTable: LoadTable,
   signal: AbortSignal | undefined,
@@ -87,41 +87,41 @@ export async function matchParentRows(
   const initialRowCount = log.count;
   let nextIndex = 0;
   /** The current revision, its first row, and the number of its rows that are not deletions. */
-  let [mainRevision, from, values] = [0, 0, 0];
-  const endRevision = (to: number): void => {
-    let [liveKeyCount, again] = [0, 0];
+  let [mainRevision, from, putCount] = [0, 0, 0];
+  const classifyRowsOfRevision = (to: number): void => {
+    let [liveKeyCount, rewrittenKeyCount] = [0, 0];
     for (
       ;
       nextIndex < liveRevisions.length && liveRevisions[nextIndex]! < mainRevision * 2 + 2;
       nextIndex++
     ) {
-      if (liveRevisions[nextIndex]! < mainRevision * 2) throw unknownKeysError(id);
+      if (liveRevisions[nextIndex]! < mainRevision * 2) throw keysNotInParentError(id);
       liveKeyCount++;
-      again += liveRevisions[nextIndex]! % 2;
+      rewrittenKeyCount += liveRevisions[nextIndex]! % 2;
     }
-    if (liveKeyCount > values) throw unknownKeysError(id);
-    if (keepsAll) states.fill(SUPERSEDED, from, to);
-    if (liveKeyCount === 0 || (keepsAll && again === liveKeyCount)) return;
-    if (liveKeyCount < values || (again > 0 && again < liveKeyCount)) {
+    if (liveKeyCount > putCount) throw keysNotInParentError(id);
+    if (keepsSupersededRows) states.fill(SUPERSEDED, from, to);
+    if (liveKeyCount === 0 || (keepsSupersededRows && rewrittenKeyCount === liveKeyCount)) return;
+    if (liveKeyCount < putCount || (rewrittenKeyCount > 0 && rewrittenKeyCount < liveKeyCount)) {
       mixedRowsByRevision.set(mainRevision, { from: initialRowCount + from, count: to - from });
       return;
     }
-    const state = again === 0 ? NEWEST : SUPERSEDED;
-    if (values === to - from) states.fill(state, from, to);
+    const state = rewrittenKeyCount === 0 ? NEWEST : SUPERSEDED;
+    if (putCount === to - from) states.fill(state, from, to);
     else
       for (let row = from; row < to; row++) if (!isTombstone(log, initialRowCount + row)) states[row] = state;
   };
   const yieldIfDue = createEventLoopYielder(signal);
-  let rows = 0;
+  let rowCount = 0;
   for await (const block of iterateLiveRows(chunks, loadTable)) {
     await yieldIfDue();
-    if (rows + block.count > total) break;
-    for (let i = 0; i < block.count; i++, rows++) {
+    if (rowCount + block.count > total) break;
+    for (let i = 0; i < block.count; i++, rowCount++) {
       if (block.main[i]! !== mainRevision) {
-        endRevision(rows);
-        [mainRevision, from, values] = [block.main[i]!, rows, 0];
+        classifyRowsOfRevision(rowCount);
+        [mainRevision, from, putCount] = [block.main[i]!, rowCount, 0];
       }
-      if (block.tombstone[i] === 0) values++;
+      if (block.tombstone[i] === 0) putCount++;
       const { batch, index } = log.append();
       const u32Offset = index * ROW_U32;
       batch.f64[index * ROW_F64 + MAIN] = mainRevision;
@@ -134,9 +134,9 @@ export async function matchParentRows(
       for (let byte = 0; byte < 16; byte++) batch.bytes[hashOffset + byte] = block.hash[i * 16 + byte]!;
     }
   }
-  endRevision(rows);
-  if (rows !== total) throw new FullSnapshotNeeded(`snapshot ${id} is missing rows`);
-  if (nextIndex < liveRevisions.length) throw unknownKeysError(id);
+  classifyRowsOfRevision(rowCount);
+  if (rowCount !== total) throw new FullSnapshotNeeded(`snapshot ${id} is missing rows`);
+  if (nextIndex < liveRevisions.length) throw keysNotInParentError(id);
   return { states, mixed: mixedRowsByRevision };
 }
 
@@ -144,7 +144,7 @@ function isTombstone(log: RowLog, place: number): boolean {
   return (log.read(place, 1).u32[FLAGS]! & FLAG_TOMBSTONE) !== 0;
 }
 
-export function unknownKeysError(snapshot: string): FullSnapshotNeeded {
+export function keysNotInParentError(snapshot: string): FullSnapshotNeeded {
   return new FullSnapshotNeeded(
     `the cluster has older keys that are not in snapshot ${snapshot}, so it was probably restored`,
   );

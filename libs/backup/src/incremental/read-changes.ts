@@ -82,23 +82,23 @@ export async function readChanges(options: ReadChangesOptions): Promise<ReadChan
   const { parent, signal, note, warn } = options;
   try {
     const basis = requireIncrementalParent(parent, options.fullEveryMs, options.now());
-    let placeOf = ASSUME_SINGLE_WRITE;
+    let getSubRevision = ASSUME_SINGLE_WRITE;
     for (let attempt = 1; ; attempt++) {
       const folder = options.spoolFolder ?? chooseSpoolFolder(MIN_SIZE_LIMIT);
       const { ring, id } = options.cluster;
       const spooledRows = new SpooledRows(ring.idKey(id, ring.epoch), folder);
       try {
-        return await attemptReadChanges(options, basis, spooledRows, placeOf);
+        return await attemptReadChanges(options, basis, spooledRows, getSubRevision);
       } catch (error) {
         spooledRows.close();
         const isCompacted = error instanceof EtcdError && error.code === 'etcd.compacted';
         if (isCompacted && attempt < ATTEMPTS) continue;
         const lookUpSubRevision =
-          error instanceof UnknownOrder && placeOf === ASSUME_SINGLE_WRITE
+          error instanceof UnknownOrder && getSubRevision === ASSUME_SINGLE_WRITE
             ? await readSubRevisions(options.cluster, basis.summary, signal)
             : undefined;
         if (lookUpSubRevision === undefined) throw error;
-        placeOf = lookUpSubRevision;
+        getSubRevision = lookUpSubRevision;
       }
     }
   } catch (error) {
@@ -119,7 +119,7 @@ async function attemptReadChanges(
   options: ReadChangesOptions,
   parent: BasisSnapshot,
   spooled: SpooledRows,
-  placeOf: SubRevisionLookup,
+  getSubRevision: SubRevisionLookup,
 ): Promise<ReadChanges> {
   const { client, cluster, signal, now } = options;
   const { summary, map } = parent;
@@ -139,7 +139,7 @@ async function attemptReadChanges(
   const initialReceivedBytes = client.receivedBytes;
   // List leases before reading the revision, so that a lease that expires in between is still included.
   const leases = await client.leases(source.member);
-  requireFewLeases(leases.length);
+  requireLeaseCountWithinLimit(leases.length);
   const [time, startedAt] = [now(), Date.now()];
   const clusterRevision = Number(await client.linearizableRevision());
   if (clusterRevision < summary.revision)
@@ -162,7 +162,7 @@ async function attemptReadChanges(
       client,
       reached: clusterRevision,
       spooled,
-      placeOf,
+      placeOf: getSubRevision,
       signal,
       parent: toParentForRowAssembly(parent),
       hashAt: async (revision) => (await client.hashKV(source.member, BigInt(revision))).hash,
@@ -171,7 +171,7 @@ async function attemptReadChanges(
     });
     const assembledRows = await timeStage(options, 'stream', readPromise);
     const receivedBytes = client.receivedBytes - initialReceivedBytes;
-    const [verdict, lifetimes, ofV2] = await Promise.all([
+    const [verdict, leaseTtls, v2DataWarning] = await Promise.all([
       timeStage(
         options,
         'prove',
@@ -181,7 +181,7 @@ async function attemptReadChanges(
       findV2DataWarning(client, source),
     ]);
     warnAboutSkippedMembers(options, rankedMembers);
-    warnAboutSourceMember(options, source, ofV2);
+    warnAboutSourceMember(options, source, v2DataWarning);
     return {
       ...assembledRows,
       parent,
@@ -191,7 +191,7 @@ async function attemptReadChanges(
       threads,
       receivedBytes,
       facts: { time, etcd },
-      leases: lifetimes,
+      leases: leaseTtls,
       databaseBytes: source.status.dbSize,
       async close() {
         // Close the threads first, because they use the spool file.
@@ -225,24 +225,29 @@ function toParentForRowAssembly({ summary, chunks }: BasisSnapshot): AssembleRow
 async function verifyRowsAgainstMemberHashes(
   pendingHashes: PendingHashes,
   ranked: readonly RankedMember[],
-  before: SnapshotSummary,
-  changed: AssembledRows,
+  parentSummary: SnapshotSummary,
+  assembledRows: AssembledRows,
   signal: AbortSignal | undefined,
 ): Promise<Verdict> {
-  await verifyHistoryStart(changed, signal);
-  const { keepsParentRows, rows, newest, revision, compacted } = changed;
+  await verifyRowsUpToCompactRevision(assembledRows, signal);
+  const { keepsParentRows, rows, newest, revision, compacted } = assembledRows;
   const voters = ranked.filter(({ member }) => !member.isLearner).length;
   const basis = { rows, newest, revision, compactRevision: compacted, voters, scope: 'all' } as const;
   const verdict = await compareHashes(await pendingHashes.waitForAnswers(compacted), basis, signal);
   if (verdict.decodingIsWrong) {
-    const sentence = 'the members report a different hash, which can be caused by a restore of the cluster';
+    const mismatchMessage =
+      'the members report a different hash, which can be caused by a restore of the cluster';
     // All new rows came from the watch, so their order is certain.
-    if (keepsParentRows) throw new FullSnapshotNeeded(sentence);
-    throw new UnknownOrder(`${sentence} or by a transaction that wrote several keys`);
+    if (keepsParentRows) throw new FullSnapshotNeeded(mismatchMessage);
+    throw new UnknownOrder(`${mismatchMessage} or by a transaction that wrote several keys`);
   }
   if (verdict.proof !== 'proven') throw new FullSnapshotNeeded(verdict.reason ?? verdict.proof);
   // A hash must cover the parent's last row, which shows that the cluster has not been restored since.
-  if (keepsParentRows && revision > before.revision && lowestCompactRevision(verdict) >= before.revision)
+  if (
+    keepsParentRows &&
+    revision > parentSummary.revision &&
+    lowestCompactRevision(verdict) >= parentSummary.revision
+  )
     throw new EtcdError(
       'etcd.compacted',
       "etcd compacted the previous snapshot's revision during the verification",
@@ -255,7 +260,7 @@ async function verifyRowsAgainstMemberHashes(
  * those that were superseded later.
  * @throws FullSnapshotNeeded; EtcdError
  */
-async function verifyHistoryStart(
+async function verifyRowsUpToCompactRevision(
   { rows, newest, beginning, compactRevision }: AssembledRows,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -269,7 +274,7 @@ async function verifyHistoryStart(
 }
 
 /** @throws FullSnapshotNeeded */
-function requireFewLeases(leases: number): void {
+function requireLeaseCountWithinLimit(leases: number): void {
   if (leases > MAX_LEASES) throw new FullSnapshotNeeded(`the cluster has more than ${MAX_LEASES} leases`);
 }
 
@@ -277,7 +282,7 @@ async function readLeaseTtls(
   client: Pick<EtcdClient, 'leaseGrantedTtl'>,
   leases: ReadonlySet<bigint>,
 ): Promise<ReadonlyMap<bigint, number>> {
-  requireFewLeases(leases.size);
+  requireLeaseCountWithinLimit(leases.size);
   const ttlByLease = new Map<bigint, number>();
   await forEachConcurrently([...leases], { atOnce: LEASES_AT_ONCE }, async (id) => {
     // A lease that has just expired may still have keys in the snapshot.

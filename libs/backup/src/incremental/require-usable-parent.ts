@@ -52,17 +52,18 @@ export function requireIncrementalParent(
 export async function requireUnchangedClusterState(
   client: { readonly hasUsers: () => Promise<boolean> },
   { summary: { id, etcd, buckets } }: BasisSnapshot,
-  now: SnapshotSummary['etcd'],
+  currentEtcd: SnapshotSummary['etcd'],
   ranked: readonly RankedMember[],
 ): Promise<void> {
   const stateChangedError = (subject: string): NoUsableParent =>
     new NoUsableParent(`${subject} since snapshot ${id}`);
   const hasRowsInBuckets = (...names: string[]): boolean =>
     buckets.some(({ name, rows }) => names.includes(name) && rows > 0);
-  if (etcd.clusterId !== now.clusterId) throw new NoUsableParent(`snapshot ${id} belongs to another cluster`);
-  if (computeMemberFingerprint(etcd) !== computeMemberFingerprint(now))
+  if (etcd.clusterId !== currentEtcd.clusterId)
+    throw new NoUsableParent(`snapshot ${id} belongs to another cluster`);
+  if (computeMemberFingerprint(etcd) !== computeMemberFingerprint(currentEtcd))
     throw stateChangedError('the members of the cluster have changed');
-  if (etcd.version !== now.version || etcd.storageVersion !== now.storageVersion)
+  if (etcd.version !== currentEtcd.version || etcd.storageVersion !== currentEtcd.storageVersion)
     throw stateChangedError('the etcd version has changed');
   if (hasRowsInBuckets('alarm') || ranked.some(({ alarms }) => alarms.length > 0))
     throw new NoUsableParent('the cluster has an alarm, or had one');

@@ -12,7 +12,7 @@ import {
   LENGTH,
   LOCATION,
   MAIN,
-  openPrivateFile,
+  openAnonymousTempFile,
   parseCanonicalKeyValue,
   readMainRevision,
   readSubRevision,
@@ -52,8 +52,8 @@ export class SpooledRows {
   constructor(idKey: Uint8Array, folder: string) {
     this.#hashRow = createRowHasher(idKey);
     this.#digester = new RowDigester(this.#hashRow);
-    this.log = new RowLog({ openSpill: () => openPrivateFile(folder) });
-    this.spool = openPrivateFile(folder);
+    this.log = new RowLog({ openSpill: () => openAnonymousTempFile(folder) });
+    this.spool = openAnonymousTempFile(folder);
   }
 
   /** @returns the row's position in the log */

@@ -4,7 +4,7 @@ import {
   type SnapshotSummary,
   planReplay,
   readSegmentHeaders,
-  readSegmentsAfter,
+  readSegmentsAfterSnapshot,
   SKEW_MS,
 } from '@etcd-kloset/kloset';
 import { crc32c } from '@etcd-kloset/mvcc';
@@ -30,22 +30,26 @@ export async function readSubRevisions(
   summary: SnapshotSummary,
   signal: AbortSignal | undefined,
 ): Promise<SubRevisionLookup | undefined> {
-  const { segments } = planReplay(summary, Infinity, await readSegmentsAfter(cluster, summary, signal));
+  const { segments } = planReplay(
+    summary,
+    Infinity,
+    await readSegmentsAfterSnapshot(cluster, summary, signal),
+  );
   const plannedIds = new Set(segments.map(({ id }) => id));
-  const transactions = new Map<number | undefined, readonly number[]>();
+  const rowCrcsByRevision = new Map<number | undefined, readonly number[]>();
   // The segment outlines read above omit the row checksums of transactions, so the full segment headers are read again.
   if (plannedIds.size > 0) {
-    for await (const { id, several = [] } of readSegmentHeaders(
+    for await (const { id, several: multiKeyTransactions = [] } of readSegmentHeaders(
       cluster,
       new Date(Date.parse(summary.time) - SKEW_MS),
       signal,
     ))
       if (plannedIds.has(id))
-        for (const [mainRevision, ...crcs] of several) transactions.set(mainRevision, crcs);
+        for (const [mainRevision, ...crcs] of multiKeyTransactions) rowCrcsByRevision.set(mainRevision, crcs);
   }
-  if (transactions.size === 0) return undefined;
+  if (rowCrcsByRevision.size === 0) return undefined;
   return (key) => {
-    const crcs = transactions.get(Number(key.modRevision));
+    const crcs = rowCrcsByRevision.get(Number(key.modRevision));
     if (crcs === undefined) return 0;
     const subRevision = crcs.findIndex((crc, sub) => {
       const row = encodeKeyAsRow(key, sub);

@@ -87,14 +87,14 @@ export async function probeCluster(connection: EtcdConnection, signal?: AbortSig
 }
 
 async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
-  const [members, alarms, revision, users] = await Promise.all([
+  const [members, alarms, revision, hasUsersResult] = await Promise.all([
     client.members(),
     catchEtcdError(client.alarms()),
     catchEtcdError(client.linearizableRevision()),
     // Like a snapshot, this needs the root role.
     catchEtcdError(client.hasUsers()),
   ]);
-  const views = await Promise.all(
+  const memberStatuses = await Promise.all(
     members.map(async (member) => ({ member, status: await catchEtcdError(client.status(member)) })),
   );
   const activeAlarms = alarms instanceof EtcdError ? undefined : alarms;
@@ -103,15 +103,16 @@ async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
     // Both requests need a quorum, but this user may not be permitted to read the revision.
     quorum: !(revision instanceof EtcdError) || !(alarms instanceof EtcdError),
     revision: revision instanceof EtcdError ? undefined : Number(revision),
-    leader: findLeader(views.map(({ status }) => status)),
-    members: views
+    leader: findLeader(memberStatuses.map(({ status }) => status)),
+    members: memberStatuses
       .map(({ member, status }) => toMemberProbe(member, status, activeAlarms ?? []))
       .sort((a, b) => (a.name < b.name || (a.name === b.name && a.id < b.id) ? -1 : 1)),
     alarms: activeAlarms,
     errors: [revision, alarms].filter((each) => each instanceof EtcdError).map(toProbeError),
     accessError:
-      users instanceof EtcdError && ['etcd.auth', 'etcd.permission-denied'].includes(users.code)
-        ? users
+      hasUsersResult instanceof EtcdError &&
+      ['etcd.auth', 'etcd.permission-denied'].includes(hasUsersResult.code)
+        ? hasUsersResult
         : undefined,
   };
 }

@@ -5,7 +5,7 @@ import {
   EXTRA_BASE_LABELS,
   KlosetStoreError,
   listSnapshots,
-  readSegmentsAfter,
+  readSegmentsAfterSnapshot,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
@@ -72,7 +72,7 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
     for (let index = 0; index < count; index++) {
       const revision = Number(await writer.put('key', VALUE));
       await pollUntil(async () =>
-        (await readSegmentsAfter(test.cluster, first)).some(({ to }) => to >= revision),
+        (await readSegmentsAfterSnapshot(test.cluster, first)).some(({ to }) => to >= revision),
       );
     }
   }

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { followCluster, verifyChangeLog } from '@etcd-kloset/change-log';
-import { listSegmentObjects, planReplay, readSegmentsAfter } from '@etcd-kloset/kloset';
+import { listSegmentObjects, planReplay, readSegmentsAfterSnapshot } from '@etcd-kloset/kloset';
 import { openSnapshot } from '@etcd-kloset/restore';
 import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
@@ -23,8 +23,9 @@ await describeWith(requireEtcd(), 'continuous backup with an interval of one sec
     await client.put('first', '1');
     const base = await openSnapshot(cluster.store, ring, (await backUp()).id);
     const readReplay = async () =>
-      planReplay(base.summary, Infinity, await readSegmentsAfter(cluster, base.summary));
-    const verify = async () => verifyChangeLog(base, await readSegmentsAfter(cluster, base.summary), {});
+      planReplay(base.summary, Infinity, await readSegmentsAfterSnapshot(cluster, base.summary));
+    const verify = async () =>
+      verifyChangeLog(base, await readSegmentsAfterSnapshot(cluster, base.summary), {});
     const stopping = new AbortController();
     const warnings: string[] = [];
     const ended = followCluster({
@@ -79,7 +80,7 @@ await describeWith(requireEtcd(), 'continuous backup with an interval of one sec
       hashIntervalMs: 200,
       signal: stopping.signal,
     });
-    const readSegments = () => readSegmentsAfter(cluster, base.summary);
+    const readSegments = () => readSegmentsAfterSnapshot(cluster, base.summary);
     try {
       while (!(await readSegments()).some(({ hashes }) => hashes?.some(({ revision }) => revision > 12))) {
         await client.put('first', 'later');

@@ -1,7 +1,7 @@
 import { type Cluster } from '@etcd-kloset/kloset';
 import { scanInSlices, type ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
 import { type SnapshotFacts } from '../5-commit/draft-record.ts';
-import { makeDraft, type MakeDraftOptions } from '../stream-to-draft.ts';
+import { storeChunksAndDraftRecord, type MakeDraftOptions } from '../stream-to-draft.ts';
 import { type MadeDraft } from '../4-store/snapshot-draft.ts';
 import { buildUnverifiedVerdict } from '../3-prove/compare-hashes.ts';
 import { type ChunkSink } from '../4-store/chunk-sink.ts';
@@ -30,7 +30,7 @@ export function draftFile(
 ): Promise<MadeDraft> {
   const idKey = cluster.ring.idKey(cluster.id, cluster.ring.epoch);
   const spool = scratch.openUnlinkedFile(file);
-  return makeDraft({
+  return storeChunksAndDraftRecord({
     cluster,
     intake: {
       ...scanInSlices(scratch, file, undefined, { idKey, spool }),

@@ -21,11 +21,11 @@ export interface BranchPage {
 export function parseBranchPage(bytes: Uint8Array, expectedId: number): BranchPage {
   const header = readPageHeader(bytes, 0);
   requirePageIdAndType(header, BRANCH_PAGE, expectedId);
-  const { id: page, count } = header;
+  const { id: pageId, count } = header;
   let end = PAGE_HEADER_BYTES + count * BRANCH_ELEMENT_BYTES;
   if (count === 0 || end > bytes.length) {
-    throw damagedFileError('bbolt.page-count', `Branch page ${page} cannot have ${count} children.`, {
-      page,
+    throw damagedFileError('bbolt.page-count', `Branch page ${pageId} cannot have ${count} children.`, {
+      page: pageId,
       count,
     });
   }
@@ -33,35 +33,35 @@ export function parseBranchPage(bytes: Uint8Array, expectedId: number): BranchPa
   const view = toDataView(copy);
   const ids: number[] = [];
   const keys: Uint8Array[] = [];
-  let previousKey = 0;
+  let previousKeyStart = 0;
   for (
     let child = 0, elementOffset = PAGE_HEADER_BYTES;
     child < count;
     child++, elementOffset += BRANCH_ELEMENT_BYTES
   ) {
-    const key = elementOffset + view.getUint32(elementOffset, true);
+    const keyStart = elementOffset + view.getUint32(elementOffset, true);
     const keyBytes = view.getUint32(elementOffset + 4, true);
-    const keyEnd = key + keyBytes;
-    if (key !== end || keyBytes === 0 || keyBytes > MAX_KEY_BYTES || keyEnd > copy.length) {
+    const keyEnd = keyStart + keyBytes;
+    if (keyStart !== end || keyBytes === 0 || keyBytes > MAX_KEY_BYTES || keyEnd > copy.length) {
       throw damagedFileError(
         'bbolt.element',
-        `Child ${child} of branch page ${page} has an invalid offset or size.`,
+        `Child ${child} of branch page ${pageId} has an invalid offset or size.`,
         {
-          page,
+          page: pageId,
           child,
         },
       );
     }
-    if (child > 0 && compareRanges(copy, previousKey, end, copy, key, keyEnd) >= 0) {
+    if (child > 0 && compareRanges(copy, previousKeyStart, end, copy, keyStart, keyEnd) >= 0) {
       throw damagedFileError(
         'bbolt.key-order',
-        `The keys on branch page ${page} are not in ascending order.`,
-        { page, child },
+        `The keys on branch page ${pageId} are not in ascending order.`,
+        { page: pageId, child },
       );
     }
     ids.push(readU64(view, elementOffset + 8));
-    keys.push(copy.subarray(key, keyEnd));
-    previousKey = key;
+    keys.push(copy.subarray(keyStart, keyEnd));
+    previousKeyStart = keyStart;
     end = keyEnd;
   }
   requireLastPageUsed(header, copy.length, end, false);

@@ -49,6 +49,6 @@ export const MAX_BRANCH_BYTES = 1024 * 1024;
 /** Every branch has at least two children, so even a tree of 2^53 pages is not deeper than this. */
 export const MAX_DEPTH = 56;
 
-export function isPageSize(bytes: number): boolean {
+export function isValidPageSize(bytes: number): boolean {
   return bytes >= MIN_PAGE_BYTES && bytes <= MAX_PAGE_BYTES && (bytes & (bytes - 1)) === 0;
 }

@@ -43,20 +43,21 @@ export class LeafPage {
     }
     const view = toDataView(bytes);
     let combinedFlags = 0;
-    let previousKey = 0;
+    let previousKeyOffset = 0;
     let previousKeyEnd = 0;
     for (
       let row = 0, elementOffset = PAGE_HEADER_BYTES;
       row < count;
       row++, elementOffset += LEAF_ELEMENT_BYTES
     ) {
-      const key = elementOffset + view.getUint32(elementOffset + 4, true);
+      const keyOffset = elementOffset + view.getUint32(elementOffset + 4, true);
       const keyBytes = view.getUint32(elementOffset + 8, true);
-      const keyEnd = key + keyBytes;
-      if (key !== end || keyBytes === 0 || keyBytes > MAX_KEY_BYTES) throw invalidRowError(header.id, row);
+      const keyEnd = keyOffset + keyBytes;
+      if (keyOffset !== end || keyBytes === 0 || keyBytes > MAX_KEY_BYTES)
+        throw invalidRowError(header.id, row);
       end = keyEnd + view.getUint32(elementOffset + 12, true);
       if (end > bytes.length) throw invalidRowError(header.id, row);
-      if (row > 0 && compareRanges(bytes, previousKey, previousKeyEnd, bytes, key, keyEnd) >= 0) {
+      if (row > 0 && compareRanges(bytes, previousKeyOffset, previousKeyEnd, bytes, keyOffset, keyEnd) >= 0) {
         throw damagedFileError(
           'bbolt.key-order',
           `The keys on page ${header.id} are not in ascending order.`,
@@ -67,7 +68,7 @@ export class LeafPage {
         );
       }
       combinedFlags |= view.getUint32(elementOffset, true);
-      previousKey = key;
+      previousKeyOffset = keyOffset;
       previousKeyEnd = keyEnd;
     }
     if ((combinedFlags & ~BUCKET_ELEMENT) !== 0) {

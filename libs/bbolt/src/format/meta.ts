@@ -2,7 +2,7 @@ import { damagedFileError } from '../bolt-error.ts';
 import { readU64, toDataView, writeU64 } from './bytes.ts';
 import {
   FIRST_TREE_PAGE,
-  isPageSize,
+  isValidPageSize,
   MAX_PAGE_BYTES,
   META_PAGE,
   MIN_PAGE_BYTES,
@@ -50,7 +50,7 @@ type Slot = Omit<BoltMeta, 'slot' | 'otherMetaValid'>;
 export function readMeta(bytes: Uint8Array): BoltMeta {
   const firstMeta = readMetaPage(bytes, 0);
   if (firstMeta === undefined) return readSecondMetaOnly(bytes);
-  requirePageSize(firstMeta.pageSize);
+  requireValidPageSize(firstMeta.pageSize);
   if (firstMeta.pageSize + PAGE_HEADER_BYTES + META_BYTES > bytes.length) {
     throw damagedFileError('bbolt.truncated', 'The file ends before its second meta page.', {
       length: bytes.length,
@@ -122,7 +122,7 @@ function readMetaPage(bytes: Uint8Array, pageStart: number): Slot | undefined {
 }
 
 function validateMeta(meta: BoltMeta): BoltMeta {
-  requirePageSize(meta.pageSize);
+  requireValidPageSize(meta.pageSize);
   const { root, highWater } = meta;
   if (!Number.isSafeInteger(highWater * meta.pageSize)) {
     throw damagedFileError('bbolt.meta', 'The meta page has an impossibly high page count.', { highWater });
@@ -140,8 +140,8 @@ function validateMeta(meta: BoltMeta): BoltMeta {
   return meta;
 }
 
-function requirePageSize(pageSize: number): void {
-  if (!isPageSize(pageSize)) {
+function requireValidPageSize(pageSize: number): void {
+  if (!isValidPageSize(pageSize)) {
     throw damagedFileError(
       'bbolt.page-size',
       `The meta page has an invalid page size of ${pageSize} bytes.`,

@@ -45,13 +45,13 @@ export interface BoltBucket {
 }
 
 /**
- * Opens a bucket from its entry in the tree of buckets. `tree` is the bucket's number, see {@link
+ * Opens a bucket from its entry in the tree of buckets. `treeNumber` is the bucket's number, see {@link
  * PageClaims.startWalk}. The bytes of `entry` are copied, and `entry.position` is their offset in the file.
  */
 export function openBucket(
   reader: PageReader,
   claims: PageClaims,
-  tree: number,
+  treeNumber: number,
   name: Uint8Array,
   entry: { readonly bytes: Uint8Array; readonly position: number },
 ): BoltBucket {
@@ -70,7 +70,7 @@ export function openBucket(
   }
   const leaves = isInline
     ? (): Iterable<BoltLeaf> => [parseInlineLeaf(bytes, entry.position)]
-    : (knownLeaf?: KnownLeaf) => iterateBucketLeaves(reader, claims, tree, root, knownLeaf);
+    : (knownLeaf?: KnownLeaf) => iterateBucketLeaves(reader, claims, treeNumber, root, knownLeaf);
   return {
     name: new Uint8Array(name),
     sequence: view.getBigUint64(8, true),
@@ -96,11 +96,11 @@ function parseInlineLeaf(entry: Uint8Array, entryPosition: number): BoltLeaf {
 function* iterateBucketLeaves(
   reader: PageReader,
   claims: PageClaims,
-  tree: number,
+  treeNumber: number,
   root: number,
   knownLeaf: KnownLeaf | undefined,
 ): Generator<BoltLeaf, void, undefined> {
-  for (const leaf of walkLeaves(reader, claims.startWalk(tree), root, knownLeaf)) {
+  for (const leaf of walkLeaves(reader, claims.startWalk(treeNumber), root, knownLeaf)) {
     if (leaf.page !== undefined) requireNoNestedBuckets(leaf.page, leaf.id);
     yield leaf;
   }
@@ -108,15 +108,15 @@ function* iterateBucketLeaves(
 
 function* iterateRows(reader: PageReader, leaves: Iterable<BoltLeaf>): Generator<BoltRow, void, undefined> {
   for (const { id, overflow, page } of leaves) {
-    let rows = page!;
-    let readAt = reader.reads;
-    for (let i = 0; i < rows.count; i++) {
-      if (id !== 0 && reader.reads !== readAt) {
+    let leafPage = page!;
+    let readCountAtParse = reader.reads;
+    for (let i = 0; i < leafPage.count; i++) {
+      if (id !== 0 && reader.reads !== readCountAtParse) {
         // Another iteration has read a page in the meantime, which may have overwritten these bytes.
-        rows = LeafPage.parse(reader.read(id, overflow), id);
-        readAt = reader.reads;
+        leafPage = LeafPage.parse(reader.read(id, overflow), id);
+        readCountAtParse = reader.reads;
       }
-      yield { key: rows.key(i), value: rows.value(i) };
+      yield { key: leafPage.key(i), value: leafPage.value(i) };
     }
   }
 }

@@ -33,7 +33,7 @@ export class BoltFile {
    * @throws BoltError any of the codes of a damaged file
    */
   *buckets(): Generator<BoltBucket, void, undefined> {
-    let tree = TREE_OF_BUCKETS;
+    let treeNumber = TREE_OF_BUCKETS;
     const leaves = walkLeaves(this.reader, this.claims.startWalk(TREE_OF_BUCKETS), this.meta.root);
     for (const { id, position, page } of leaves) {
       // Open all buckets of the page first, because the caller's reads between two buckets invalidate the
@@ -47,7 +47,7 @@ export class BoltFile {
           });
         }
         const entry = { bytes: page!.value(i), position: position + page!.keyEnd(i) };
-        buckets.push(openBucket(this.reader, this.claims, ++tree, page!.key(i), entry));
+        buckets.push(openBucket(this.reader, this.claims, ++treeNumber, page!.key(i), entry));
       }
       yield* buckets;
     }

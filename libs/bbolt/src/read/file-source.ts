@@ -20,25 +20,28 @@ const NONE = -1;
  * are not adjacent in the ring is assembled in a separate buffer, which grows to the largest such range.
  */
 export function fileSource(fd: number, size: number, options: FileSourceOptions = {}): ByteSource {
-  const runBlocks = Math.max(1, Math.ceil((options.readAheadBytes ?? 1024 * 1024) / BLOCK));
-  const slots = Math.max(2 * runBlocks, Math.ceil((options.cacheBytes ?? 4 * 1024 * 1024) / BLOCK));
-  const ringBuffer = new Uint8Array(slots * BLOCK);
-  const blockBySlot = new Array<number>(slots).fill(NONE);
+  const maxReadAheadBlocks = Math.max(1, Math.ceil((options.readAheadBytes ?? 1024 * 1024) / BLOCK));
+  const slotCount = Math.max(
+    2 * maxReadAheadBlocks,
+    Math.ceil((options.cacheBytes ?? 4 * 1024 * 1024) / BLOCK),
+  );
+  const ringBuffer = new Uint8Array(slotCount * BLOCK);
+  const blockBySlot = new Array<number>(slotCount).fill(NONE);
   const slotByBlock = new Map<number, number>();
   let nextSlot = 0;
   let nextBlock = NONE;
-  let run = 1;
+  let readAheadBlocks = 1;
   let joinedBytes = new Uint8Array(0);
 
   /** Returns the slot of `block` in the ring, and reads the block first if it is not cached. */
   function loadBlock(block: number): number {
     const cachedSlot = slotByBlock.get(block);
     if (cachedSlot !== undefined) return cachedSlot;
-    run = block === nextBlock ? Math.min(run * 2, runBlocks) : 1;
-    if (nextSlot + run > slots) nextSlot = 0;
+    readAheadBlocks = block === nextBlock ? Math.min(readAheadBlocks * 2, maxReadAheadBlocks) : 1;
+    if (nextSlot + readAheadBlocks > slotCount) nextSlot = 0;
     const firstSlot = nextSlot;
     const start = block * BLOCK;
-    const length = Math.min(run * BLOCK, size - start);
+    const length = Math.min(readAheadBlocks * BLOCK, size - start);
     const filledSlots = Math.ceil(length / BLOCK);
     for (let slot = firstSlot; slot < firstSlot + filledSlots; slot++) evictSlot(slot);
     readFully(fd, ringBuffer, firstSlot * BLOCK, length, start, size);
@@ -79,10 +82,10 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
     for (let bytesDone = 0; bytesDone < length;) {
       const block = Math.floor((position + bytesDone) / BLOCK);
       const offsetInBlock = position + bytesDone - block * BLOCK;
-      const part = Math.min(BLOCK - offsetInBlock, length - bytesDone);
+      const partLength = Math.min(BLOCK - offsetInBlock, length - bytesDone);
       const start = loadBlock(block) * BLOCK + offsetInBlock;
-      joinedBytes.set(ringBuffer.subarray(start, start + part), bytesDone);
-      bytesDone += part;
+      joinedBytes.set(ringBuffer.subarray(start, start + partLength), bytesDone);
+      bytesDone += partLength;
     }
     return joinedBytes.subarray(0, length);
   }
@@ -92,7 +95,7 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
     read(position, length) {
       requireRangeInFile(position, length, size);
       if (length === 0) return ringBuffer.subarray(0, 0);
-      if (length > (slots * BLOCK) / 4) return readUncached(position, length);
+      if (length > (slotCount * BLOCK) / 4) return readUncached(position, length);
       const block = Math.floor(position / BLOCK);
       const slot = loadBlock(block);
       const offsetInBlock = position - block * BLOCK;

@@ -19,11 +19,11 @@ export class PageClaims {
    * order.
    */
   startWalk(tree: number): PageWalk {
-    const marks = new Map<number, Uint8Array>();
+    const visitedPageBitmaps = new Map<number, Uint8Array>();
     return {
       claim: (id, overflow) => {
         for (let page = id; page <= id + overflow; page++) {
-          if (!markPageIfUnmarked(marks, page) || !this.claimPage(page, tree)) {
+          if (!tryMarkPageVisited(visitedPageBitmaps, page) || !this.claimPage(page, tree)) {
             throw damagedFileError('bbolt.page-twice', `Page ${page} is referenced twice.`, { page, by: id });
           }
         }
@@ -32,9 +32,9 @@ export class PageClaims {
   }
 
   private claimPage(page: number, tree: number): boolean {
-    const number = Math.floor(page / CHUNK);
-    let chunk = this.owners.get(number);
-    if (chunk === undefined) this.owners.set(number, (chunk = new Uint32Array(CHUNK)));
+    const chunkIndex = Math.floor(page / CHUNK);
+    let chunk = this.owners.get(chunkIndex);
+    if (chunk === undefined) this.owners.set(chunkIndex, (chunk = new Uint32Array(CHUNK)));
     const indexInChunk = page & IN_CHUNK;
     const owner = chunk[indexInChunk]!;
     if (owner !== 0) return owner === tree;
@@ -48,10 +48,10 @@ export interface PageWalk {
   claim(id: number, overflow: number): void;
 }
 
-function markPageIfUnmarked(marks: Map<number, Uint8Array>, page: number): boolean {
-  const number = Math.floor(page / CHUNK);
-  let chunk = marks.get(number);
-  if (chunk === undefined) marks.set(number, (chunk = new Uint8Array(CHUNK / 8)));
+function tryMarkPageVisited(visitedPageBitmaps: Map<number, Uint8Array>, page: number): boolean {
+  const chunkIndex = Math.floor(page / CHUNK);
+  let chunk = visitedPageBitmaps.get(chunkIndex);
+  if (chunk === undefined) visitedPageBitmaps.set(chunkIndex, (chunk = new Uint8Array(CHUNK / 8)));
   const indexInChunk = page & IN_CHUNK;
   const bit = 1 << (indexInChunk & 7);
   if ((chunk[indexInChunk >> 3]! & bit) !== 0) return false;

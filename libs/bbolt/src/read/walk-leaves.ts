@@ -44,17 +44,17 @@ export function* walkLeaves(
   knownLeaf?: KnownLeaf,
 ): Generator<BoltLeaf, void, undefined> {
   const levels: Level[] = [];
-  let step: Step | undefined = { id: root, lowerBound: undefined, upperBound: undefined };
-  while (step !== undefined) {
-    const { id, lowerBound, upperBound } = step;
+  let pageToVisit: Step | undefined = { id: root, lowerBound: undefined, upperBound: undefined };
+  while (pageToVisit !== undefined) {
+    const { id, lowerBound, upperBound } = pageToVisit;
     reader.requirePagesInRange(id, 0);
-    const knownEntry = knownLeaf?.(id);
-    if (knownEntry !== undefined) {
-      reader.requirePagesInRange(id, knownEntry);
-      walk.claim(id, knownEntry);
+    const knownOverflowCount = knownLeaf?.(id);
+    if (knownOverflowCount !== undefined) {
+      reader.requirePagesInRange(id, knownOverflowCount);
+      walk.claim(id, knownOverflowCount);
       yield {
         id,
-        overflow: knownEntry,
+        overflow: knownOverflowCount,
         position: id * reader.pageSize,
         lowerBound,
         upperBound,
@@ -84,11 +84,11 @@ export function* walkLeaves(
         }
       }
     }
-    step = findNextChildPage(levels);
+    pageToVisit = advanceToNextChildPage(levels);
   }
 }
 
-function findNextChildPage(levels: Level[]): Step | undefined {
+function advanceToNextChildPage(levels: Level[]): Step | undefined {
   for (let level = levels.at(-1); level !== undefined; level = levels.at(-1)) {
     const { branch, next: nextIndex } = level;
     if (nextIndex < branch.ids.length) {

@@ -1,7 +1,7 @@
 import { BoltError } from '../bolt-error.ts';
-import { BUCKET_HEADER_BYTES, FIRST_TREE_PAGE, isPageSize } from '../format/layout.ts';
+import { BUCKET_HEADER_BYTES, FIRST_TREE_PAGE, isValidPageSize } from '../format/layout.ts';
 import { TreePacker, type PackedPages } from './tree-packer.ts';
-import { requireAscending, requireRowSize, outOfOrderError } from './write-checks.ts';
+import { requireAscendingBucketNames, requireValidRowSize, outOfOrderError } from './write-checks.ts';
 
 /** The page layout of a file that has not been written yet. */
 export interface BoltPlan {
@@ -46,7 +46,7 @@ export class BoltPlanner {
 
   /** @throws BoltError `bbolt.write-limit` for a page size that is not a power of two between 1 and 64 KiB */
   constructor(options: { readonly pageSize: number }) {
-    if (!isPageSize(options.pageSize)) {
+    if (!isValidPageSize(options.pageSize)) {
       throw new BoltError('bbolt.write-limit', `${options.pageSize} bytes is not a valid bbolt page size.`, {
         advice: 'Page sizes are powers of two from 1 KiB to 64 KiB; 4 KiB is the usual one.',
         context: { pageSize: options.pageSize },
@@ -60,8 +60,8 @@ export class BoltPlanner {
    * @throws BoltError `bbolt.write-order`, `bbolt.write-limit`
    */
   startBucket(name: Uint8Array, sequence: bigint): void {
-    requireRowSize(name.length, BUCKET_HEADER_BYTES);
-    requireAscending(this.current?.name, name);
+    requireValidRowSize(name.length, BUCKET_HEADER_BYTES);
+    requireAscendingBucketNames(this.current?.name, name);
     this.finishBucket();
     if (BigInt.asUintN(64, sequence) !== sequence) {
       throw new BoltError('bbolt.write-limit', 'A bucket sequence is not an unsigned 64-bit integer.', {
@@ -77,16 +77,16 @@ export class BoltPlanner {
    */
   addRow(keyBytes: number, valueBytes: number): void {
     if (this.current === undefined) throw outOfOrderError('A row was planned before its bucket was started.');
-    requireRowSize(keyBytes, valueBytes);
+    requireValidRowSize(keyBytes, valueBytes);
     this.current.tree.addRow(keyBytes, valueBytes);
   }
 
   finish(): BoltPlan {
     this.finishBucket();
     const { pageSize } = this;
-    const entries = new TreePlanner(pageSize);
-    for (const { name } of this.buckets) entries.addRow(name.length, BUCKET_HEADER_BYTES);
-    const rootTree = relocateTree(FIRST_TREE_PAGE, entries.finish());
+    const rootTreePlanner = new TreePlanner(pageSize);
+    for (const { name } of this.buckets) rootTreePlanner.addRow(name.length, BUCKET_HEADER_BYTES);
+    const rootTree = relocateTree(FIRST_TREE_PAGE, rootTreePlanner.finish());
     // The buckets' pages follow the top tree, whose length is known only now.
     const buckets: PlannedBucket[] = [];
     let pageCount = rootTree.endPage;

@@ -51,18 +51,18 @@ export class PageOutput {
   /** Appends bytes of any length, across batches if necessary. */
   append(bytes: Uint8Array): void {
     for (let bytesDone = 0; bytesDone < bytes.length;) {
-      const part = Math.min(bytes.length - bytesDone, this.freeBytes());
-      this.buffer.set(bytes.subarray(bytesDone, bytesDone + part), this.reserve(part));
-      bytesDone += part;
+      const partLength = Math.min(bytes.length - bytesDone, this.freeBytes());
+      this.buffer.set(bytes.subarray(bytesDone, bytesDone + partLength), this.reserve(partLength));
+      bytesDone += partLength;
     }
   }
 
   writeZeros(length: number): void {
     for (let bytesLeft = length; bytesLeft > 0;) {
-      const part = Math.min(bytesLeft, this.freeBytes());
-      const start = this.reserve(part);
-      this.buffer.fill(0, start, start + part);
-      bytesLeft -= part;
+      const partLength = Math.min(bytesLeft, this.freeBytes());
+      const start = this.reserve(partLength);
+      this.buffer.fill(0, start, start + partLength);
+      bytesLeft -= partLength;
     }
   }
 

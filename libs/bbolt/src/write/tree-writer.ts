@@ -60,12 +60,12 @@ export class TreeWriter implements PackedPages {
     const { packer } = this;
     if (keyBytes > MAX_KEY_BYTES) throw planMismatchError();
     this.isConsistent = false;
-    const isFirst = packer.add(keyBytes, valueBytes);
-    if (isFirst) {
+    const isFirstRowOfLeaf = packer.add(keyBytes, valueBytes);
+    if (isFirstRowOfLeaf) {
       if (packer.leafPages * this.pageSize > BATCH_BYTES) {
         const row = new Uint8Array(keyBytes + valueBytes);
         write(row, 0);
-        this.checkKeyOrder(row, 0, keyBytes, isFirst);
+        this.checkKeyOrder(row, 0, keyBytes, isFirstRowOfLeaf);
         this.writeLongLeaf(row.subarray(0, keyBytes), row.subarray(keyBytes), flags);
         this.isConsistent = true;
         return;
@@ -81,21 +81,21 @@ export class TreeWriter implements PackedPages {
     view.setUint32(elementAt + 8, keyBytes, true);
     view.setUint32(elementAt + 12, valueBytes, true);
     write(buffer, dataAt);
-    this.checkKeyOrder(buffer, dataAt, keyBytes, isFirst);
+    this.checkKeyOrder(buffer, dataAt, keyBytes, isFirstRowOfLeaf);
     this.elementAt = elementAt + LEAF_ELEMENT_BYTES;
     this.dataAt = end;
     this.isConsistent = true;
   }
 
   /** Checks that the key sorts after the previous key, and remembers it. */
-  private checkKeyOrder(bytes: Uint8Array, at: number, keyBytes: number, isFirst: boolean): void {
+  private checkKeyOrder(bytes: Uint8Array, at: number, keyBytes: number, isFirstRowOfLeaf: boolean): void {
     const { lastKey } = this;
     if (this.packer.rows > 1 && compareRanges(lastKey, 0, this.lastKeyBytes, bytes, at, at + keyBytes) >= 0) {
       throw outOfOrderError('The key of a row does not sort after the previous key.');
     }
     for (let i = 0; i < keyBytes; i++) lastKey[i] = bytes[at + i]!;
     this.lastKeyBytes = keyBytes;
-    if (isFirst) this.packer.keepFirstKey(lastKey.slice(0, keyBytes));
+    if (isFirstRowOfLeaf) this.packer.keepFirstKey(lastKey.slice(0, keyBytes));
   }
 
   /** @throws BoltError `bbolt.plan-mismatch` */

@@ -12,7 +12,7 @@ import {
 const MAX_ROW_BYTES = MAX_LEAF_BYTES - MAX_PAGE_BYTES - PAGE_HEADER_BYTES - LEAF_ELEMENT_BYTES;
 
 /** @throws BoltError `bbolt.write-limit` */
-export function requireRowSize(keyBytes: number, valueBytes: number): void {
+export function requireValidRowSize(keyBytes: number, valueBytes: number): void {
   if (keyBytes < 1 || keyBytes > MAX_KEY_BYTES) {
     throw new BoltError('bbolt.write-limit', `A key of ${keyBytes} bytes cannot be stored in a bbolt file.`, {
       advice: `Keys must have 1 to ${MAX_KEY_BYTES} bytes.`,
@@ -32,7 +32,7 @@ export function requireRowSize(keyBytes: number, valueBytes: number): void {
 }
 
 /** @throws BoltError `bbolt.write-order` */
-export function requireAscending(previous: Uint8Array | undefined, name: Uint8Array): void {
+export function requireAscendingBucketNames(previous: Uint8Array | undefined, name: Uint8Array): void {
   if (previous !== undefined && compareBytes(previous, name) >= 0) {
     throw outOfOrderError('The name of a bucket does not sort after the previous name.');
   }

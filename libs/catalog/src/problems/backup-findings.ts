@@ -3,7 +3,7 @@ import { formatBytes, formatTime } from '@etcd-kloset/errors';
 import { type DatabaseUsage, isNearQuota, SKEW_MS } from '@etcd-kloset/kloset';
 import { formatDuration } from '@etcd-kloset/timing';
 import { type BackupEvidence, type ClusterEvidence, type SnapshotEvidence } from './evidence.ts';
-import { asSentence, type Finding, formatList } from './problem.ts';
+import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
 export function* findBackupProblems(
   cluster: ClusterEvidence,
@@ -21,7 +21,7 @@ export function* findBackupProblems(
   if (incompleteSnapshots.length > 0)
     yield {
       code: 'backup.incomplete',
-      cause: `Snapshot ${formatList(incompleteSnapshots, 1)} cannot be restored, because objects are missing or truncated.`,
+      cause: `Snapshot ${formatTruncatedList(incompleteSnapshots, 1)} cannot be restored, because objects are missing or truncated.`,
       remedy: 'Take a new backup, and check the store.',
       action: 'back-up',
     };
@@ -40,7 +40,7 @@ export function* findBackupProblems(
 export function describeRevokedKey(snapshots: readonly string[]): Finding {
   return {
     code: 'backup.revoked-key',
-    cause: `A revoked key is still in use. Snapshot ${formatList(snapshots, 1)} cannot be trusted.`,
+    cause: `A revoked key is still in use. Snapshot ${formatTruncatedList(snapshots, 1)} cannot be trusted.`,
     remedy:
       'Give a new key to the host that takes these backups. If no host should have the old key, it was stolen. Then forget these snapshots.',
   };
@@ -63,7 +63,7 @@ function* findRpoProblems(
     yield { code: 'backup.missing', cause, remedy, action };
     return;
   }
-  const backup = `The newest ${restorable.isImport ? 'imported' : 'verified'} backup, ${restorable.id},`;
+  const backupDescription = `The newest ${restorable.isImport ? 'imported' : 'verified'} backup, ${restorable.id},`;
   const takenAt = Date.parse(restorable.time);
   const ageMs = +now - takenAt;
   const overdueAdvice = restorable.isImport
@@ -72,32 +72,32 @@ function* findRpoProblems(
   if (inheritedSnapshot !== undefined && restorable.id <= inheritedSnapshot)
     yield {
       code: 'backup.predates-cluster',
-      cause: `${backup} was taken before this cluster was registered, and may belong to another cluster of the same name.`,
+      cause: `${backupDescription} was taken before this cluster was registered, and may belong to another cluster of the same name.`,
       remedy: 'Take a backup.',
       action,
     };
   else if (ageMs < -SKEW_MS)
     yield {
       code: 'backup.in-the-future',
-      cause: `${backup} is dated in the future.`,
+      cause: `${backupDescription} is dated in the future.`,
       remedy: 'Correct the clock of the host that takes the backups.',
     };
   else if (rpoMs !== undefined && ageMs > rpoMs)
     yield {
       code: 'backup.too-old',
       since: new Date(takenAt + rpoMs).toISOString(),
-      cause: `${backup} is from ${formatTime(restorable.time)}, and the RPO is ${formatDuration(rpoMs)}.`,
+      cause: `${backupDescription} is from ${formatTime(restorable.time)}, and the RPO is ${formatDuration(rpoMs)}.`,
       ...overdueAdvice,
     };
   else if (warnAgeMs !== undefined && ageMs > warnAgeMs) {
-    const deadline =
+    const deadlineSentence =
       rpoMs === undefined
         ? ''
         : ` It will be too old at ${formatTime(new Date(takenAt + rpoMs).toISOString())}.`;
     yield {
       code: 'backup.due',
       since: new Date(takenAt + warnAgeMs).toISOString(),
-      cause: `${backup} is from ${formatTime(restorable.time)}, and the next one is late.${deadline}`,
+      cause: `${backupDescription} is from ${formatTime(restorable.time)}, and the next one is late.${deadlineSentence}`,
       ...overdueAdvice,
     };
   }

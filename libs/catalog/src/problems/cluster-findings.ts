@@ -11,7 +11,7 @@ import {
   type MassDeletionEvidence,
 } from './evidence.ts';
 import { describeHostFilesProblem } from './host-files.ts';
-import { asSentence, type Finding, formatList } from './problem.ts';
+import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
 const DAY_MS = 86_400_000;
 /** A mass deletion that no operator has acknowledged is reported for this long. */
@@ -44,13 +44,13 @@ function describeMassDeletionProblem(deletion: MassDeletionEvidence): Finding {
     .map(([kind, count]) => `${kind.replace(/^.*\//, '')}: ${count}`);
   const otherNamespaces = namespaces.filter((name) => !deletedNamespaces.includes(name));
   const formatNamespaces = (names: readonly string[]): string =>
-    `namespace${names.length === 1 ? '' : 's'} ${formatList(names)}`;
-  const formatVerb = (count: number): string => (count === 1 ? 'was' : 'were');
+    `namespace${names.length === 1 ? '' : 's'} ${formatTruncatedList(names)}`;
+  const wasOrWere = (count: number): string => (count === 1 ? 'was' : 'were');
   const sentences = [
     deletedNamespaces.length > 0 &&
-      `The ${formatNamespaces(deletedNamespaces)} ${formatVerb(deletedNamespaces.length)} deleted.`,
+      `The ${formatNamespaces(deletedNamespaces)} ${wasOrWere(deletedNamespaces.length)} deleted.`,
     deleted > 0 &&
-      `${deleted} object${deleted === 1 ? '' : 's'} ${formatVerb(deleted)} deleted after revision ${revisionBefore} (${formatList(counts, 4)}).`,
+      `${deleted} object${deleted === 1 ? '' : 's'} ${wasOrWere(deleted)} deleted after revision ${revisionBefore} (${formatTruncatedList(counts, 4)}).`,
     otherNamespaces.length > 0 && `The ${formatNamespaces(otherNamespaces)} lost objects.`,
   ];
   return {
@@ -62,12 +62,12 @@ function describeMassDeletionProblem(deletion: MassDeletionEvidence): Finding {
       'If that was a mistake, restore the deleted objects or the whole cluster. Then acknowledge the deletion.',
     restorePoint: { revision: revisionBefore },
     action: 'acknowledge',
-    acknowledgement: buildMassDeletionToken(deletion),
+    acknowledgement: buildMassDeletionAckToken(deletion),
   };
 }
 
 /** Further deletions in the following minutes extend a mass deletion, so its token includes the numbers of namespaces and keys. */
-export function buildMassDeletionToken({
+export function buildMassDeletionAckToken({
   since,
   revisionBefore,
   deleted,
@@ -84,8 +84,8 @@ export function isAcknowledged(token: string, acknowledgedTokens: readonly strin
   const [subject, keyCount = 0] = token.split('#');
   return acknowledgedTokens.some((each) => {
     const [acknowledgedSubject, acknowledgedCount = Infinity] = each.split('#');
-    const furtherKeys = Number(keyCount) - Number(acknowledgedCount);
-    return acknowledgedSubject === subject && furtherKeys < DEFAULT_MASS_DELETION_THRESHOLDS.minKeys;
+    const keysDeletedSinceAck = Number(keyCount) - Number(acknowledgedCount);
+    return acknowledgedSubject === subject && keysDeletedSinceAck < DEFAULT_MASS_DELETION_THRESHOLDS.minKeys;
   });
 }
 
@@ -122,12 +122,12 @@ function* findChangeLogProblems(
         ? 'Continuous backup has stored nothing.'
         : `Continuous backup is too far behind, and at most ${formatDuration(maxLagMs)} is allowed. It has stored the changes up to ${formatTime(storedUntil)}.`,
     remedy: isOptional ? `${remedy} If it was stopped on purpose, acknowledge that.` : remedy,
-    ...(isOptional && { action: 'acknowledge', acknowledgement: buildFollowerToken(follower) }),
+    ...(isOptional && { action: 'acknowledge', acknowledgement: buildStoppedFollowerAckToken(follower) }),
   };
 }
 
 /** A follower that runs again and then stops needs a new acknowledgement. */
-export function buildFollowerToken({ storedUntil = '' }: FollowerEvidence): string {
+export function buildStoppedFollowerAckToken({ storedUntil = '' }: FollowerEvidence): string {
   return `follower/${storedUntil}`;
 }
 

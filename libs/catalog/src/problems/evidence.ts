@@ -1,5 +1,5 @@
 import { type DatabaseUsage, isBackdatedId, type SnapshotSummary } from '@etcd-kloset/kloset';
-import { type HostFilesProblem, needsHostFiles } from './host-files.ts';
+import { type HostFilesProblem, lacksRequiredHostFiles } from './host-files.ts';
 import { type ProblemCode } from './problem-kinds.ts';
 import { type Problem } from './problem.ts';
 
@@ -131,8 +131,8 @@ export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
     time,
     proof,
     insteadOf,
-    isImport: isCompleteImport(summary),
-    needsHostFiles: needsHostFiles(summary),
+    isImport: isIntactDecodedImport(summary),
+    needsHostFiles: lacksRequiredHostFiles(summary),
     alarms: [...new Set(etcd.alarms.map(({ alarm }) => alarm))],
     certificateExpiresAt: etcd.certificateExpiresAt,
     database: etcd.database,
@@ -140,7 +140,7 @@ export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
 }
 
 /** No cluster can verify an imported file, so it counts towards the RPO if it was intact and could be decoded. */
-function isCompleteImport({ id, source, encoding, proof }: SnapshotSummary): boolean {
+function isIntactDecodedImport({ id, source, encoding, proof }: SnapshotSummary): boolean {
   return source === 'file' && proof === 'unproven' && encoding === 'rows' && !isBackdatedId(id);
 }
 

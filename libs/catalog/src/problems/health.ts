@@ -98,7 +98,7 @@ export function toHealthDocument(
  *
  * @param includesUnknown whether to include outages that may affect unknown clusters
  */
-export function selectProblems(
+export function filterProblemsByCluster(
   { problems }: Pick<ProblemList, 'problems'>,
   isSelected: (cluster: string) => boolean,
   includesUnknown: boolean,
@@ -116,7 +116,7 @@ export function selectProblems(
 }
 
 /** The problems that make `status` and heartbeats fail. */
-export function isFailure({ severity, endedAt }: Problem): boolean {
+export function isOngoingCriticalProblem({ severity, endedAt }: Problem): boolean {
   return severity === 'critical' && endedAt === undefined;
 }
 
@@ -129,7 +129,7 @@ const UNRESTORABLE: ReadonlySet<ProblemCode> = new Set([
   'change-log.mismatch',
 ]);
 
-export function isRestorable({ problems }: ProblemList, cluster: string): boolean {
+export function hasNoRestoreBlockingProblem({ problems }: ProblemList, cluster: string): boolean {
   return !problems.some(({ code, clusters }) => UNRESTORABLE.has(code) && clusters.includes(cluster));
 }
 
@@ -145,14 +145,14 @@ export interface ProblemLabels {
  * The samples of `kloset_problem`. Problems caused by an outage get no sample, and raise the severity of the outage's
  * sample instead. A problem caused by any other problem gets a sample only if it is more severe than its cause.
  */
-export function listProblemSamples(list: ProblemList): ProblemLabels[] {
+export function listProblemMetricSamples(list: ProblemList): ProblemLabels[] {
   const outageIds = listOutageIds({ problems: [...list.problems, ...list.pending] }, () => true);
   const problemsById = new Map(list.problems.map((problem) => [problem.id, problem]));
   const samples = list.problems.flatMap(({ id, code, severity, store = '', clusters, causedBy }) => {
     const cause = causedBy === undefined ? undefined : problemsById.get(causedBy);
-    const isCovered =
+    const isCauseAtLeastAsSevere =
       cause !== undefined && SEVERITIES.indexOf(cause.severity) <= SEVERITIES.indexOf(severity);
-    if (outageIds.has(causedBy) || isCovered) return [];
+    if (outageIds.has(causedBy) || isCauseAtLeastAsSevere) return [];
     const worstProblem = outageIds.has(id)
       ? list.problems.find((each) => [each.id, each.causedBy].includes(id))
       : undefined;

@@ -23,16 +23,16 @@ const OWN_CHOICE = /(^|\/)(ca\.key|controlplane\.yaml)$/;
  * Whether a snapshot comes from control-plane hosts, but has none of their files. The members of a hosted control plane,
  * which has no hosts to replace, are known by DNS names instead of the hosts' addresses.
  */
-export function needsHostFiles(summary: Summary): boolean {
+export function lacksRequiredHostFiles(summary: Summary): boolean {
   return (
     isKubernetesSnapshot(summary) &&
-    summary.etcd.members.some(({ peerUrls }) => peerUrls.some(isPeerUrlOfHost)) &&
+    summary.etcd.members.some(({ peerUrls }) => peerUrls.some(isPeerUrlWithHostIp)) &&
     !hasHostFiles(summary) &&
     !summary.attachments.some(({ name }) => OWN_CHOICE.test(name))
   );
 }
 
-function isPeerUrlOfHost(url: string): boolean {
+function isPeerUrlWithHostIp(url: string): boolean {
   return isIP(/^https:\/\/\[?([^\]]+)\]?:2380$/.exec(url)?.[1] ?? '') !== 0;
 }
 
@@ -41,7 +41,7 @@ export function findHostFilesProblem(
   latest: Summary | undefined,
   withFiles: Pick<Summary, 'kubernetes'> | undefined,
 ): HostFilesProblem | undefined {
-  if (latest === undefined || !needsHostFiles(latest)) return undefined;
+  if (latest === undefined || !lacksRequiredHostFiles(latest)) return undefined;
   if (withFiles === undefined) return 'missing';
   const coveredKeys = listEncryptionKeys(withFiles);
   return listEncryptionKeys(latest).every((key) => coveredKeys.includes(key)) ? undefined : 'outdated';

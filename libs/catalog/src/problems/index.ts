@@ -1,9 +1,9 @@
 export { describeRevokedKey } from './backup-findings.ts';
 export {
-  buildFollowerToken,
+  buildStoppedFollowerAckToken,
   isAcknowledged,
   MASS_DELETION_OPEN_MS,
-  buildMassDeletionToken,
+  buildMassDeletionAckToken,
 } from './cluster-findings.ts';
 export * from './evidence.ts';
 export {
@@ -12,10 +12,10 @@ export {
   hasProblem,
   HEALTH_STATUSES,
   isAwaitingFirstBackup,
-  isFailure,
-  isRestorable,
-  listProblemSamples,
-  selectProblems,
+  isOngoingCriticalProblem,
+  hasNoRestoreBlockingProblem,
+  listProblemMetricSamples,
+  filterProblemsByCluster,
   toHealthDocument,
 } from './health.ts';
 export { searchHostFiles } from './host-files.ts';
@@ -29,8 +29,8 @@ export {
   type Severity,
 } from './problem-kinds.ts';
 export {
-  formatList,
-  describeRecoveryCommand,
+  formatTruncatedList,
+  formatRecoveryInstructions,
   formatRecoveryCommand,
   type Problem,
   PROBLEM_ACTIONS,

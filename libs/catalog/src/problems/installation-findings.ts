@@ -20,7 +20,7 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
       cause: `The store ${name} is full, so its backups wait: ${asSentence(full.message)}`,
       remedy: 'Enlarge the volume or raise the quota, or forget snapshots and prune the store.',
     };
-  yield* findUnservedQueues(store);
+  yield* findMissingWorkerProblems(store);
   if (harmfulRules.length > 0)
     yield {
       code: 'store.endangered',
@@ -77,12 +77,12 @@ function describeExpiringLocks(store: string, locks: readonly ExpiringLock[], no
 }
 
 function* findReplicationProblems({ name, copies = [] }: StoreEvidence): Generator<Finding> {
-  for (const { from, late, failed: failedCopies } of copies) {
-    if (late.length > 0)
+  for (const { from, late: laggingClusterNames, failed: failedCopies } of copies) {
+    if (laggingClusterNames.length > 0)
       yield {
         code: 'copy.lagging',
         subject: from,
-        clusters: late,
+        clusters: laggingClusterNames,
         cause: `Replication from the store ${from} to the store ${name} is further behind than replication.lagAfter allows.`,
         remedy: `Check that a storage writer serves the store ${name}.`,
       };
@@ -97,7 +97,7 @@ function* findReplicationProblems({ name, copies = [] }: StoreEvidence): Generat
   }
 }
 
-function* findUnservedQueues({
+function* findMissingWorkerProblems({
   unservedQueues = [],
 }: Pick<StoreEvidence, 'unservedQueues'>): Generator<Finding> {
   for (const queue of unservedQueues) {
@@ -151,7 +151,7 @@ export function* findServiceProblems(
       cause: `The API scheduled no backups from ${formatTime(previousTime)} to ${formatTime(now.toISOString())}.`,
       ...catchUpFields,
     };
-  yield* findUnservedQueues(services);
+  yield* findMissingWorkerProblems(services);
   if (services.hasFollower === false && laggingClusters.length > 0)
     yield {
       code: 'follower.stopped',

@@ -32,7 +32,7 @@ const CATCH_UP_MS = 15 * 60_000;
  *
  * @param candidates in the order of `PROBLEM_KINDS`
  */
-export function linkCauses(candidates: readonly Candidate[], options: LinkOptions): Problem[] {
+export function linkProblemsToCauses(candidates: readonly Candidate[], options: LinkOptions): Problem[] {
   const previousProblemsById = new Map(options.previous?.problems.map((problem) => [problem.id, problem]));
   const explainedIds = new Set(
     [...previousProblemsById.values(), ...(options.previous?.pending ?? [])]
@@ -45,7 +45,7 @@ export function linkCauses(candidates: readonly Candidate[], options: LinkOption
     const possibleCauses =
       previousProblem !== undefined && previousProblem.causedBy === undefined
         ? []
-        : causes.filter((cause) => explainsProblem(cause, candidate, previousProblem, options));
+        : causes.filter((cause) => isPossibleCauseOf(cause, candidate, previousProblem, options));
     // A failure that persists is a better explanation than an outage that is over.
     const cause = possibleCauses.find(({ endedAt }) => endedAt === undefined) ?? possibleCauses[0];
     // A change-log gap stays in the problem list for a while. If its cause was reported, it must not become an incident
@@ -77,10 +77,10 @@ export function linkCauses(candidates: readonly Candidate[], options: LinkOption
   );
 }
 
-function explainsProblem(
+function isPossibleCauseOf(
   cause: Problem,
   { problem, hasOwnCause, evidenceAt }: Candidate,
-  before: Problem | undefined,
+  previousProblem: Problem | undefined,
   { now, clustersByName }: LinkOptions,
 ): boolean {
   const { explains: codes = [], isOutage = false } = PROBLEM_KINDS[cause.code];
@@ -88,16 +88,16 @@ function explainsProblem(
   const sharesCluster = (): boolean => problem.clusters.some((name) => cause.clusters.includes(name));
   if (!isOutage) return cause.store === (problem.store ?? cause.store) && sharesCluster();
   if (hasOwnCause === true) return false;
-  const isInPlace = cause.store === undefined || cause.store === problem.store;
+  const outageAffectsStore = cause.store === undefined || cause.store === problem.store;
   // A replication problem can also be caused by an outage of the store that its clusters are backed up to.
-  if (!isInPlace && !(problem.code.startsWith('copy.') && sharesCluster())) return false;
+  if (!outageAffectsStore && !(problem.code.startsWith('copy.') && sharesCluster())) return false;
   if (cause.endedAt === undefined) return true;
   const endedAt = Date.parse(cause.endedAt);
   // A backup that fails, or a worker that is missing, after the outage has another cause.
   if (problem.code === 'backup.failed' && Date.parse(evidenceAt ?? problem.since) > endedAt) return false;
   if (PROBLEM_KINDS[problem.code].isOutage && problem.endedAt === undefined) return false;
   const rpoMs = clustersByName.get(problem.clusters[0] ?? '')?.policy.rpoMs ?? 0;
-  return +now - endedAt < Math.max(CATCH_UP_MS, before?.causedBy === cause.id ? rpoMs : 0);
+  return +now - endedAt < Math.max(CATCH_UP_MS, previousProblem?.causedBy === cause.id ? rpoMs : 0);
 }
 
 /** A problem with its consequences. It is what a person is notified of. */

@@ -1,5 +1,5 @@
 import { type ClusterEvidence, type Evidence, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
-import { assessHealth, getRpoState, listProblemSamples } from './health.ts';
+import { assessHealth, getRpoState, listProblemMetricSamples } from './health.ts';
 import { listIncidents } from './link-causes.ts';
 import { listProblems } from './list-problems.ts';
 import { type Problem, type ProblemList } from './problem.ts';
@@ -64,7 +64,7 @@ describe('an outage', () => {
     expect(derive(30, [...stale, elsewhere(30)], STORE_DOWN)).toEqual(['store.unavailable a,b']);
     expect(health('a').problems).toMatchObject([{ code: 'store.unavailable', since: at(1) }]);
     expect(health('c').status).toBe('healthy');
-    expect(listProblemSamples(list!)).toEqual([
+    expect(listProblemMetricSamples(list!)).toEqual([
       { code: 'store.unavailable', severity: 'critical', store: 'main', cluster: '' },
     ]);
     expect(derive(31, stale)).toEqual(['store.unavailable a,b']);
@@ -306,7 +306,7 @@ it('reports a loss of data as one incident and one alert, also if its snapshot a
   const emptied = cluster('a', 6, { changeLog: { unusable: 'a segment has no snapshot' } });
   const lost = { ...emptied, backups: { ...emptied.backups!, dataLoss } };
   expect(derive(6, [lost], {}, services)).toEqual(['etcd.data-lost a']);
-  expect(listProblemSamples(list!).map(({ code }) => code)).toEqual(['etcd.data-lost']);
+  expect(listProblemMetricSamples(list!).map(({ code }) => code)).toEqual(['etcd.data-lost']);
   list = undefined;
   expect(derive(6, [cluster('a', 6)], {}, services)).toEqual(['change-log.gap a']);
 });

@@ -10,7 +10,7 @@
 import { findClusterProblems, isAcknowledged, MASS_DELETION_OPEN_MS } from './cluster-findings.ts';
 import { type ClusterEvidence, type Evidence } from './evidence.ts';
 import { findServiceProblems, findStoreProblems } from './installation-findings.ts';
-import { type Candidate, linkCauses } from './link-causes.ts';
+import { type Candidate, linkProblemsToCauses } from './link-causes.ts';
 import { PROBLEM_CODES, PROBLEM_KINDS, type ProblemCode, SEVERITIES } from './problem-kinds.ts';
 import { type Finding, type Problem, type ProblemList, type UnconfirmedCluster } from './problem.ts';
 
@@ -61,12 +61,12 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
     const postponedCodes: ProblemCode[] = [];
     for (const finding of findClusterProblems(cluster, now)) {
       const isOpen = openIds.has(buildProblemId(finding.code, clusterLocation, finding.subject));
-      const reason = isOpen ? undefined : findStartingReason(finding, cluster, now);
+      const reason = isOpen ? undefined : findGracePeriodReason(finding, cluster, now);
       if (reason === undefined) addFinding(finding, clusterLocation, [cluster.name]);
       else postponedCodes.push(finding.code);
       startingReason ??= reason;
     }
-    const unknownReason = findUnknownReason(cluster, evidence);
+    const unknownReason = explainUnknownHealth(cluster, evidence);
     const reason = unknownReason ?? startingReason;
     const status = unknownReason === undefined ? 'starting' : 'unknown';
     if (reason !== undefined)
@@ -91,18 +91,20 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
   const clustersByName = new Map(evidence.clusters.map((cluster) => [cluster.name, cluster]));
   for (const problem of previous?.problems ?? []) {
     if (candidates.has(problem.id)) continue;
-    if (isUndecided(problem, evidence, clustersByName)) candidates.set(problem.id, { problem });
+    if (lacksEvidenceToClose(problem, evidence, clustersByName)) candidates.set(problem.id, { problem });
     else if (PROBLEM_KINDS[problem.code].isOutage)
       candidates.set(problem.id, { problem: { ...problem, endedAt: problem.endedAt ?? now.toISOString() } });
   }
 
   const currentCandidates = [...candidates.values()]
-    .filter(({ problem }) => !isDismissed(problem, clustersByName.get(problem.clusters[0] ?? ''), now))
+    .filter(
+      ({ problem }) => !isAcknowledgedOrExpired(problem, clustersByName.get(problem.clusters[0] ?? ''), now),
+    )
     .sort((a, b) => PROBLEM_CODES.indexOf(a.problem.code) - PROBLEM_CODES.indexOf(b.problem.code));
-  const linkedProblems = linkCauses(currentCandidates, { now, previous, settleMs, clustersByName });
+  const linkedProblems = linkProblemsToCauses(currentCandidates, { now, previous, settleMs, clustersByName });
   const isPending = (problem: Problem): boolean =>
     !openIds.has(problem.id) &&
-    isSettling(problem, clustersByName.get(problem.clusters[0] ?? ''), +now, settleMs);
+    isTooRecentToReport(problem, clustersByName.get(problem.clusters[0] ?? ''), +now, settleMs);
   return {
     time: now.toISOString(),
     problems: linkedProblems
@@ -120,7 +122,7 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
  */
 const GAP_SETTLING_TIMES = 10;
 
-function isSettling(
+function isTooRecentToReport(
   { code, since }: Problem,
   cluster: ClusterEvidence | undefined,
   nowMs: number,
@@ -146,7 +148,7 @@ function isAboutCluster({ id, store = '', code }: Problem): boolean {
 const FIRST_BACKUP_MS = 3_600_000;
 
 /** Why a finding is not yet a problem for a cluster that was just added. */
-function findStartingReason({ code }: Finding, cluster: ClusterEvidence, now: Date): string | undefined {
+function findGracePeriodReason({ code }: Finding, cluster: ClusterEvidence, now: Date): string | undefined {
   const { policy, backups, lastFailure, follower } = cluster;
   const isWithin = (since: string | undefined, ms: number): boolean =>
     since !== undefined && +now - Date.parse(since) <= ms;
@@ -161,7 +163,7 @@ function findStartingReason({ code }: Finding, cluster: ClusterEvidence, now: Da
   return awaitsFirstBackup ? 'The cluster was just added, and has no backup yet.' : undefined;
 }
 
-function findUnknownReason(
+function explainUnknownHealth(
   { store, backups, undecided }: ClusterEvidence,
   evidence: Evidence,
 ): string | undefined {
@@ -175,7 +177,7 @@ function findUnknownReason(
 }
 
 /** Whether the evidence is insufficient to tell if a previously open problem is resolved. */
-function isUndecided(
+function lacksEvidenceToClose(
   problem: Problem,
   { stores, services }: Evidence,
   clustersByName: ReadonlyMap<string, ClusterEvidence>,
@@ -191,7 +193,7 @@ function isUndecided(
   return code === 'backup.failed' && (cluster.backups.latest?.time ?? '') < since;
 }
 
-function isDismissed(problem: Problem, cluster: ClusterEvidence | undefined, now: Date): boolean {
+function isAcknowledgedOrExpired(problem: Problem, cluster: ClusterEvidence | undefined, now: Date): boolean {
   const { code, since, acknowledgement } = problem;
   if (acknowledgement !== undefined && isAcknowledged(acknowledgement, cluster?.acknowledged)) return true;
   return code === 'etcd.mass-deletion' && +now - Date.parse(since) > MASS_DELETION_OPEN_MS;

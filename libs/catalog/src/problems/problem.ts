@@ -100,12 +100,12 @@ export function formatRecoveryCommand(
  * Prefixes a recovery command with the options that the user must add, because a problem contains neither the owner key
  * nor the etcd hosts.
  */
-export function describeRecoveryCommand(command: string): string {
+export function formatRecoveryInstructions(command: string): string {
   return `To restore the cluster, add the owner key (--key-file) and the etcd hosts (--ssh) to: ${command}`;
 }
 
 /** The first few items, and the number of the others. */
-export function formatList(items: readonly string[], limit = 5): string {
+export function formatTruncatedList(items: readonly string[], limit = 5): string {
   const shownText = items.slice(0, limit).join(', ');
   return items.length > limit ? `${shownText} and ${items.length - limit} more` : shownText;
 }

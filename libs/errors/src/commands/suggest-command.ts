@@ -19,7 +19,7 @@ export function suggestCommand<Name extends CommandName>(
   options: CommandOptions[Name] = {},
 ): string {
   const flags = Object.entries(options as Record<string, OptionValue>).flatMap(([key, value]) =>
-    listOptionWords(
+    toOptionArguments(
       key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`),
       value,
     ),
@@ -32,7 +32,7 @@ export function suggestCommand<Name extends CommandName>(
   return shellCommand([PROGRAM, ...name.split(' '), ...words]);
 }
 
-function listOptionWords(name: string, value: OptionValue): string[] {
+function toOptionArguments(name: string, value: OptionValue): string[] {
   if (value === undefined) return [];
   if (typeof value === 'boolean') return [value ? `--${name}` : `--no-${name}`];
   return [value].flat().flatMap((each) => [`--${name}`, String(each)]);

@@ -89,9 +89,9 @@ export class Session {
       } catch (error) {
         const isDenied = error instanceof EtcdError && error.code === 'etcd.permission-denied';
         if (isDenied && attempt === 0 && endpoint.retireConnection()) continue;
-        const pause = TOKEN_PAUSES_MS[attempt];
-        if (this.#auth === undefined || !needsNewToken(error) || pause === undefined) throw error;
-        await this.#sleep(pause);
+        const retryDelayMs = TOKEN_PAUSES_MS[attempt];
+        if (this.#auth === undefined || !needsNewToken(error) || retryDelayMs === undefined) throw error;
+        await this.#sleep(retryDelayMs);
         // Renew only on every second attempt, to give the member time to learn the new token.
         if (this.#token === token && attempt % 2 === 0) await this.#renewToken(endpoint);
       }
@@ -129,7 +129,7 @@ export class Session {
       this.#token = token;
     } catch (error) {
       const reason = error instanceof EtcdError ? error.context['reason'] : undefined;
-      if (reason === 'wrong-password' && (await this.#adoptNewPassword()))
+      if (reason === 'wrong-password' && (await this.#reloadPasswordIfChanged()))
         return this.#askForToken(endpoints);
       if (reason !== 'not-enabled') throw error;
       this.#token = undefined;
@@ -137,7 +137,7 @@ export class Session {
   }
 
   /** @returns false if the password is unchanged or cannot be read, so that etcd's rejection is reported */
-  async #adoptNewPassword(): Promise<boolean> {
+  async #reloadPasswordIfChanged(): Promise<boolean> {
     const auth = this.#auth!;
     const password = await auth.rereadPassword?.().catch(() => undefined);
     if (password === undefined || password === auth.password) return false;

@@ -26,11 +26,14 @@ export async function readAuthStatus(session: Session): Promise<AuthStatus> {
     undefined,
     settings,
   );
-  return { enabled, revision, users: await listNames(session, USER_LIST) };
+  return { enabled, revision, users: await listUserOrRoleNames(session, USER_LIST) };
 }
 
 export async function hasUsersOrRoles(session: Session): Promise<boolean> {
-  return (await listNames(session, USER_LIST)).length > 0 || (await listNames(session, ROLE_LIST)).length > 0;
+  return (
+    (await listUserOrRoleNames(session, USER_LIST)).length > 0 ||
+    (await listUserOrRoleNames(session, ROLE_LIST)).length > 0
+  );
 }
 
 /** Decodes an authpb.User: 1 name, 2 password, 3 roles. */
@@ -70,7 +73,7 @@ const AUTH_STATUS: Method<undefined, WithHeader & Omit<AuthStatus, 'users'>> = {
   },
 };
 
-async function listNames(session: Session, method: ListMethod): Promise<string[]> {
+async function listUserOrRoleNames(session: Session, method: ListMethod): Promise<string[]> {
   return (await session.callAny('list users', method, undefined, { requireLeader: true })).names;
 }
 

@@ -140,7 +140,7 @@ interface FailedCall {
 }
 
 /** Converts the gRPC status of a failed call into an `EtcdError`. */
-export function describeCallFailure(status: GrpcStatus, { endpoint, timeoutMs }: FailedCall): EtcdError {
+export function grpcStatusToEtcdError(status: GrpcStatus, { endpoint, timeoutMs }: FailedCall): EtcdError {
   const classification =
     BY_TEXT.find(([text]) => status.details.includes(text))?.[1] ?? classifyStatus(status, timeoutMs);
   return new EtcdError(classification.code, `${endpoint} ${classification.description}.`, {

@@ -53,7 +53,7 @@ import { type ReceivedBytes } from './received-bytes-counter.ts';
 import { KEY_PAGE } from './wire/key-page.ts';
 import { encodeWatchRequest, WATCH_PATH } from './wire/watch-messages.ts';
 import { classifyV2Response, METRICS_PATH, parseQuotaBytes, V2_KEYS_PATH, type V2Data } from './http-get.ts';
-import { type PageQuery, readKeysInBatches, readLargestPage } from './size-limited-reads.ts';
+import { type PageQuery, readKeysInBatches, readPageWithShrinkingLimit } from './size-limited-reads.ts';
 
 /** The requests over HTTP can delay a backup, so their timeout is short. */
 const HTTP_TIMEOUT_MS = 2_000;
@@ -216,13 +216,15 @@ export class EtcdClient {
 
   /** Reads up to `limit` keys, and lowers the limit (down to one) if the response would be too large. */
   readPage(query: PageQuery): Promise<FoundKeys> {
-    return readLargestPage(query, (page) => this.readKeys(page));
+    return readPageWithShrinkingLimit(query, (page) => this.readKeys(page));
   }
 
   /** Like `readPage`, but without values and without allocating an object per key. */
   listPage(query: PageQuery): Promise<KeyPage> {
     const settings = { requireLeader: true };
-    return readLargestPage(query, (page) => this.#session.callAny('list keys', KEY_PAGE, page, settings));
+    return readPageWithShrinkingLimit(query, (page) =>
+      this.#session.callAny('list keys', KEY_PAGE, page, settings),
+    );
   }
 
   /**
@@ -425,7 +427,7 @@ export class EtcdClient {
     } catch (error) {
       // A leader that has just lost its quorum does not know that yet, so the call times out instead of
       // failing.
-      if (!(error instanceof EtcdError) || !isWithoutQuorum(error)) throw error;
+      if (!(error instanceof EtcdError) || !mayBeCausedByLostQuorum(error)) throw error;
       return this.#session.callAny(action, MEMBER_LIST, { linearizable: false });
     }
   }
@@ -457,6 +459,6 @@ function toStatus({ address }: Endpoint, response: StatusResponse): MemberStatus
 }
 
 /** Whether a lost quorum could explain the error from at least one endpoint. */
-function isWithoutQuorum({ code, failures }: EtcdError): boolean {
-  return code === 'etcd.no-leader' || code === 'etcd.timeout' || failures.some(isWithoutQuorum);
+function mayBeCausedByLostQuorum({ code, failures }: EtcdError): boolean {
+  return code === 'etcd.no-leader' || code === 'etcd.timeout' || failures.some(mayBeCausedByLostQuorum);
 }

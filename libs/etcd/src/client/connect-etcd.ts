@@ -1,7 +1,7 @@
 import { EtcdClient } from './client.ts';
 import { type EndpointSettings, type EtcdConnection } from './connection-settings.ts';
 import { Endpoint } from './endpoint.ts';
-import { buildAddressKey, parseEndpoint } from './endpoint-address.ts';
+import { toNormalizedHostPort, parseEndpoint } from './endpoint-address.ts';
 import { EndpointFilter } from './endpoint-filter.ts';
 import { EtcdError } from './etcd-error.ts';
 import { MemberDirectory } from './member-directory.ts';
@@ -61,12 +61,12 @@ export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClien
 
 function createEndpoints({ endpoints }: EtcdConnection, settings: EndpointSettings): Endpoint[] {
   const addresses = endpoints.map(parseEndpoint);
-  const someSecure = addresses.some(({ secure }) => secure === true);
+  const hasHttpsEndpoint = addresses.some(({ secure }) => secure === true);
   const endpointsByAddress = new Map(
     addresses.map((address) => [
-      buildAddressKey(address),
+      toNormalizedHostPort(address),
       // If any endpoint uses https://, endpoints without a scheme use TLS too.
-      new Endpoint({ ...address, secure: address.secure ?? (someSecure || undefined) }, settings),
+      new Endpoint({ ...address, secure: address.secure ?? (hasHttpsEndpoint || undefined) }, settings),
     ]),
   );
   if (endpointsByAddress.size === 0) {

@@ -24,19 +24,19 @@ export async function diagnoseDialFailure(
   // An HTTP/2 error means that the TLS handshake succeeded.
   const isTls = tls !== undefined && cause.code?.startsWith('ERR_HTTP2') !== true;
   if (isTls) {
-    const failure = describeTlsFailure(cause, {
+    const failure = tlsErrorToEtcdError(cause, {
       endpoint: address.text,
       expectedName: tls.serverName ?? hostWithoutZone(address),
       clientCertificate: tls.certFile ?? (tls.cert && 'that was provided'),
-      clientValidFrom: await readValidFrom(tls),
+      clientValidFrom: await readClientCertNotBefore(tls),
       caFile: tls.caFile ?? (tls.ca && 'the provided CA'),
     });
-    const mayBePlain = failure.context['reason'] === 'handshake';
-    return mayBePlain && (await speaksHttp2WithoutTls(address))
-      ? plainPortError(address.text, cause)
+    const mayBePlaintextPort = failure.context['reason'] === 'handshake';
+    return mayBePlaintextPort && (await speaksHttp2WithoutTls(address))
+      ? portLacksTlsError(address.text, cause)
       : failure;
   }
-  if (tls === undefined && (await speaksTls(address))) return tlsPortError(address.text, cause);
+  if (tls === undefined && (await speaksTls(address))) return portRequiresTlsError(address.text, cause);
   return unreachableError(
     cause,
     address,
@@ -46,7 +46,7 @@ export async function diagnoseDialFailure(
 }
 
 /** Returns when the client certificate becomes valid, or undefined if there is none or it is unreadable. */
-async function readValidFrom({ cert, certFile }: EtcdTls): Promise<Date | undefined> {
+async function readClientCertNotBefore({ cert, certFile }: EtcdTls): Promise<Date | undefined> {
   try {
     const pem = certFile === undefined ? cert : await readFile(certFile);
     return pem === undefined ? undefined : new X509Certificate(pem).validFromDate;
@@ -188,9 +188,9 @@ const NOT_TLS = new Set([
 const ABOUT_OUR_CERTIFICATE = /_ALERT_(\w*CERTIFICATE\w*|UNKNOWN_CA|ACCESS_DENIED)$/;
 
 /** Converts a TLS error from Node or OpenSSL into an `EtcdError`. */
-export function describeTlsFailure(error: NodeJS.ErrnoException, attempt: TlsAttempt): EtcdError {
+export function tlsErrorToEtcdError(error: NodeJS.ErrnoException, attempt: TlsAttempt): EtcdError {
   const code = error.code ?? '';
-  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return wrongNameError(error, attempt);
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return certificateNameMismatchError(error, attempt);
   if (UNKNOWN_CA.has(code)) return unknownCaError(error, attempt);
   if (code === 'CERT_HAS_EXPIRED') {
     return tlsFailureError('not-valid-now', error, attempt, {
@@ -204,7 +204,7 @@ export function describeTlsFailure(error: NodeJS.ErrnoException, attempt: TlsAtt
       advice: `Check this machine's clock, which says ${new Date().toISOString()}, and the clock of the machine that issued the certificate.`,
     });
   }
-  if (NOT_TLS.has(code)) return plainPortError(attempt.endpoint, error);
+  if (NOT_TLS.has(code)) return portLacksTlsError(attempt.endpoint, error);
   if (ABOUT_OUR_CERTIFICATE.test(code)) return clientCertificateError(error, code, attempt);
   return tlsFailureError('handshake', error, attempt, {
     description: `aborted the TLS handshake (${error.message})`,
@@ -216,7 +216,7 @@ export function describeTlsFailure(error: NodeJS.ErrnoException, attempt: TlsAtt
   });
 }
 
-function plainPortError(endpoint: string, cause: unknown): EtcdError {
+function portLacksTlsError(endpoint: string, cause: unknown): EtcdError {
   return tlsFailureError(
     'plain-port',
     cause,
@@ -228,7 +228,7 @@ function plainPortError(endpoint: string, cause: unknown): EtcdError {
   );
 }
 
-function tlsPortError(endpoint: string, cause: unknown): EtcdError {
+function portRequiresTlsError(endpoint: string, cause: unknown): EtcdError {
   return tlsFailureError(
     'tls-port',
     cause,
@@ -240,10 +240,10 @@ function tlsPortError(endpoint: string, cause: unknown): EtcdError {
   );
 }
 
-function wrongNameError(error: NodeJS.ErrnoException, attempt: TlsAttempt): EtcdError {
+function certificateNameMismatchError(error: NodeJS.ErrnoException, attempt: TlsAttempt): EtcdError {
   const certificate = 'cert' in error ? (error.cert as PeerCertificate) : undefined;
   return tlsFailureError('wrong-name', error, attempt, {
-    description: `presents a certificate that is not for ${attempt.expectedName} but for ${listCertificateNames(certificate)}`,
+    description: `presents a certificate that is not for ${attempt.expectedName} but for ${formatCertificateNames(certificate)}`,
     advice: 'Use one of those names in the endpoint, or give the expected one as the TLS server name.',
   });
 }
@@ -284,9 +284,9 @@ function clientCertificateError(error: Error, code: string, attempt: TlsAttempt)
 }
 
 /** Lists the certificate's subject alternative names, or else its common name. */
-function listCertificateNames(certificate: PeerCertificate | undefined): string {
-  const alternatives = certificate?.subjectaltname;
-  if (alternatives !== undefined) return truncate(alternatives.replaceAll(/(DNS|IP Address):/g, ''));
+function formatCertificateNames(certificate: PeerCertificate | undefined): string {
+  const subjectAltNames = certificate?.subjectaltname;
+  if (subjectAltNames !== undefined) return truncate(subjectAltNames.replaceAll(/(DNS|IP Address):/g, ''));
   const name = certificate?.subject.CN;
   return name === undefined ? 'no name at all' : truncate([name].flat().join(', '));
 }

@@ -4,7 +4,7 @@ import net, { type Socket } from 'node:net';
 import tls from 'node:tls';
 import { cancelledError, type EndpointSettings, type EtcdTls } from './connection-settings.ts';
 import { diagnoseDialFailure, type DialStage, dialTimeoutError } from './dial-failure.ts';
-import { buildAddressKey, type EndpointAddress, hostWithoutZone } from './endpoint-address.ts';
+import { toNormalizedHostPort, type EndpointAddress, hostWithoutZone } from './endpoint-address.ts';
 import { EtcdError } from './etcd-error.ts';
 import { loadHttp2 } from './lazy-http-modules.ts';
 import { loadSecureContext } from './tls-files.ts';
@@ -36,21 +36,24 @@ export async function dial(
   >,
 ): Promise<ClientHttp2Session> {
   const { dialTimeoutMs, windowBytes = WINDOW_BYTES, signal } = settings;
-  const admissionCheck = settings.filter?.requireAllowed(address);
+  const filteredLookupOptions = settings.filter?.requireAllowed(address);
   const secureContext = settings.tls && (await loadSecureContext(settings.tls));
   if (signal.aborted) throw cancelledError(signal);
 
   let stage: DialStage = 'dialling';
   let cause: Error | undefined;
-  const end = Promise.withResolvers<never>();
-  end.promise.catch(() => undefined);
-  const raceWithFailure = <Result>(step: Promise<Result>) => Promise.race([step, end.promise]);
-  const onAbort = () => end.reject(cancelledError(signal));
+  const dialFailure = Promise.withResolvers<never>();
+  dialFailure.promise.catch(() => undefined);
+  const raceWithFailure = <Result>(step: Promise<Result>) => Promise.race([step, dialFailure.promise]);
+  const onAbort = () => dialFailure.reject(cancelledError(signal));
   signal.addEventListener('abort', onAbort, { once: true });
-  const timer = setTimeout(() => end.reject(dialTimeoutError(address, stage, dialTimeoutMs)), dialTimeoutMs);
+  const timer = setTimeout(
+    () => dialFailure.reject(dialTimeoutError(address, stage, dialTimeoutMs)),
+    dialTimeoutMs,
+  );
 
   const socket = net.connect({
-    ...admissionCheck,
+    ...filteredLookupOptions,
     host: address.host,
     port: address.port,
     noDelay: true,
@@ -60,7 +63,7 @@ export async function dial(
   // Keep the first error, because later errors from higher layers are only its consequences.
   const recordError = (error: Error) => {
     cause ??= error;
-    end.reject(error);
+    dialFailure.reject(error);
   };
   socket.on('error', recordError);
   try {
@@ -108,7 +111,7 @@ function openSession(
   windowBytes: number,
 ): ClientHttp2Session {
   const session = loadHttp2().connect(
-    `${scheme}://${buildAddressKey({ ...address, host: hostWithoutZone(address) })}`,
+    `${scheme}://${toNormalizedHostPort({ ...address, host: hostWithoutZone(address) })}`,
     {
       createConnection: () => transport,
       settings: { initialWindowSize: windowBytes, enablePush: false },

@@ -1,5 +1,5 @@
 import { EtcdError } from './etcd-error.ts';
-import { buildAddressKey, parseEndpoint } from './endpoint-address.ts';
+import { toNormalizedHostPort, parseEndpoint } from './endpoint-address.ts';
 
 describe('an endpoint', () => {
   it.each([
@@ -65,8 +65,8 @@ describe('an endpoint', () => {
 
   it('has the same key however its host is written', () => {
     const keys = ['https://ETCD.example:2379', 'etcd.example:2379', 'http://etcd.Example:2379/'];
-    expect(new Set(keys.map((text) => buildAddressKey(parseEndpoint(text)))).size).toBe(1);
-    expect(buildAddressKey(parseEndpoint('[FD00::1]:2379'))).toBe('[fd00::1]:2379');
-    expect(buildAddressKey(parseEndpoint('[FE80::1%25Eth0]:2379'))).toBe('[fe80::1%Eth0]:2379');
+    expect(new Set(keys.map((text) => toNormalizedHostPort(parseEndpoint(text)))).size).toBe(1);
+    expect(toNormalizedHostPort(parseEndpoint('[FD00::1]:2379'))).toBe('[fd00::1]:2379');
+    expect(toNormalizedHostPort(parseEndpoint('[FE80::1%25Eth0]:2379'))).toBe('[fe80::1%Eth0]:2379');
   });
 });

@@ -38,14 +38,14 @@ export function parseEndpoint(endpointText: string): EndpointAddress {
       `Write [ADDRESS]:PORT, for example [::1]:2379.`,
     );
   }
-  const [, bracketedHost, plainHost, digits, trailingText] = HOST_AND_PORT.exec(remainingText) ?? [];
+  const [, bracketedHost, plainHost, portText, trailingText] = HOST_AND_PORT.exec(remainingText) ?? [];
   const host = bracketedHost?.replace(ZONE, '%$1') ?? plainHost ?? '';
-  const isHost =
+  const isValidHost =
     bracketedHost === undefined
       ? HOST_NAME.test(host)
       : // Brackets belong around IPv6 addresses; etcdctl takes them around others too.
         net.isIP(host) !== 0;
-  if (!isHost) {
+  if (!isValidHost) {
     throw badEndpointError(
       `The endpoint "${text}" has no valid host.`,
       'Write host:port, http://host:port or https://host:port.',
@@ -57,16 +57,16 @@ export function parseEndpoint(endpointText: string): EndpointAddress {
       'Write host:port, http://host:port or https://host:port.',
     );
   }
-  if (digits === undefined) {
+  if (portText === undefined) {
     throw badEndpointError(
       `The endpoint "${text}" names no port.`,
       `Write ${text.replace(/\/$/, '')}:2379, if the member listens at etcd's usual port.`,
     );
   }
-  const port = /^\d+$/.test(digits) ? Number(digits) : 0;
+  const port = /^\d+$/.test(portText) ? Number(portText) : 0;
   if (port < 1 || port > 65535) {
     throw badEndpointError(
-      `The endpoint "${text}" has no valid port: ${digits === '' ? 'nothing follows the colon' : digits}.`,
+      `The endpoint "${text}" has no valid port: ${portText === '' ? 'nothing follows the colon' : portText}.`,
       'Ports go from 1 to 65535.',
     );
   }
@@ -74,7 +74,7 @@ export function parseEndpoint(endpointText: string): EndpointAddress {
 }
 
 /** Normalises an address, so that different spellings of it compare as equal. */
-export function buildAddressKey({ host, port }: EndpointAddress): string {
+export function toNormalizedHostPort({ host, port }: EndpointAddress): string {
   const [address, zone] = host.split('%');
   // Interface names are case-sensitive.
   const normalizedHost = zone === undefined ? host.toLowerCase() : `${address!.toLowerCase()}%${zone}`;

@@ -1,5 +1,5 @@
 import { parseEndpoint } from './endpoint-address.ts';
-import { EndpointFilter, isEndpointPattern, type NameResolver } from './endpoint-filter.ts';
+import { EndpointFilter, isValidEndpointPattern, type NameResolver } from './endpoint-filter.ts';
 
 describe('an endpoint filter', () => {
   it.each([
@@ -36,7 +36,7 @@ describe('an endpoint filter', () => {
     'a b',
     '10.0.0',
   ])('rejects the pattern "%s"', (pattern) => {
-    expect(isEndpointPattern(pattern)).toBe(false);
+    expect(isValidEndpointPattern(pattern)).toBe(false);
   });
 
   describe('for a Kubernetes Service', () => {

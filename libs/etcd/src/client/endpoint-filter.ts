@@ -53,7 +53,7 @@ export class EndpointFilter {
     if (getServiceNamespace(address.host) === undefined) return {};
     return {
       lookup: (_host, { all }, done) => {
-        this.#resolveService(address).then(
+        this.#resolveAndCheckNamespace(address).then(
           (addresses) =>
             all === true
               ? done(null, [...addresses])
@@ -68,7 +68,7 @@ export class EndpointFilter {
    * A Kubernetes Service of type ExternalName can be an alias for a Service in another namespace. Cluster DNS names the real
    * owner in the reverse record. The socket connects to exactly the addresses that were checked.
    */
-  async #resolveService(address: EndpointAddress): ReturnType<NameResolver['lookup']> {
+  async #resolveAndCheckNamespace(address: EndpointAddress): ReturnType<NameResolver['lookup']> {
     const { host, port } = address;
     const addresses = await this.#resolver.lookup(host);
     for (const { address: ip } of addresses) {
@@ -88,7 +88,7 @@ export class EndpointFilter {
   /** A DNS failure other than a missing record fails the connection, because the address could not be checked. */
   async #reverseLookup(ip: string): Promise<readonly string[]> {
     try {
-      return await this.#resolver.resolvePtr(toReverseName(ip));
+      return await this.#resolver.resolvePtr(toReverseDnsName(ip));
     } catch (cause) {
       const { code } = cause as NodeJS.ErrnoException;
       if (code === dns.NOTFOUND || code === dns.NODATA) return [];
@@ -112,7 +112,7 @@ export class EndpointFilter {
   }
 }
 
-export function isEndpointPattern(pattern: string): boolean {
+export function isValidEndpointPattern(pattern: string): boolean {
   return parsePattern(pattern) !== undefined;
 }
 
@@ -130,7 +130,7 @@ function parsePattern(pattern: string): Matcher | undefined {
 function parseHostPattern(pattern: string): ((host: string) => boolean) | undefined {
   if (pattern === '*') return () => true;
   const [, network = pattern, prefix] = /^(.+)\/(\d{1,3})$/.exec(pattern) ?? [];
-  if (net.isIP(network) !== 0) return parseCidrRange(network, prefix);
+  if (net.isIP(network) !== 0) return createCidrMatcher(network, prefix);
   // One wildcard per label keeps the regular expression fast.
   if (!NAME_PATTERN.test(pattern) || /\*[^.]*\*/.test(pattern)) return undefined;
   const isSuffix = pattern.startsWith('*.');
@@ -139,7 +139,7 @@ function parseHostPattern(pattern: string): ((host: string) => boolean) | undefi
   return (host) => net.isIP(host) === 0 && name.test(host);
 }
 
-function parseCidrRange(
+function createCidrMatcher(
   network: string,
   prefix: string | undefined,
 ): ((host: string) => boolean) | undefined {
@@ -151,7 +151,7 @@ function parseCidrRange(
   return (host) => net.isIP(host) !== 0 && range.check(host, getAddressFamily(host));
 }
 
-function toReverseName(ip: string): string {
+function toReverseDnsName(ip: string): string {
   if (net.isIPv4(ip)) return `${ip.split('.').reverse().join('.')}.in-addr.arpa`;
   // A URL has the address in hexadecimal groups only.
   const [head = [], tail = []] = new URL(`http://[${hostWithoutZone({ host: ip })}]`).hostname

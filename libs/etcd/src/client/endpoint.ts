@@ -1,7 +1,7 @@
 import { type ClientHttp2Session, type OutgoingHttpHeaders } from 'node:http2';
 import { withTimeoutOr } from '@etcd-kloset/timing';
 import { cancelledError, type EndpointSettings, type EtcdTls } from './connection-settings.ts';
-import { describeCallFailure } from './call-failure.ts';
+import { grpcStatusToEtcdError } from './call-failure.ts';
 import { dial } from './dial.ts';
 import { type EndpointAddress } from './endpoint-address.ts';
 import { EtcdError } from './etcd-error.ts';
@@ -68,7 +68,7 @@ export class Endpoint {
     if (answer.isTooLong)
       throw maxResponseBytes > MAX_RESPONSE_BYTES
         ? this.#responseTooLargeError(maxResponseBytes)
-        : this.#responseTooLongError();
+        : this.#implausibleResponseSizeError();
     if (status.code !== GRPC.OK) {
       call.cancel();
       throw this.toEtcdError(status, timeoutMs);
@@ -86,7 +86,13 @@ export class Endpoint {
     };
     try {
       if (signal.aborted) throw cancelledError(signal);
-      const call = startCall(connection.session, path, request, buildMetadata(options), options.staysOpen);
+      const call = startCall(
+        connection.session,
+        path,
+        request,
+        buildGrpcMetadata(options),
+        options.staysOpen,
+      );
       signal.addEventListener('abort', call.cancel, { once: true });
       void call.status.then(() => {
         signal.removeEventListener('abort', call.cancel);
@@ -107,12 +113,12 @@ export class Endpoint {
   toEtcdError(status: GrpcStatus, timeoutMs = this.#settings.commandTimeoutMs): EtcdError {
     const { signal } = this.#settings;
     if (signal.aborted) return cancelledError(signal);
-    const failure = describeCallFailure(status, { endpoint: this.address.text, timeoutMs });
+    const failure = grpcStatusToEtcdError(status, { endpoint: this.address.text, timeoutMs });
     this.answers = failure.code !== 'etcd.timeout' && failure.code !== 'etcd.unreachable';
     return failure;
   }
 
-  #responseTooLongError(): EtcdError {
+  #implausibleResponseSizeError(): EtcdError {
     const endpoint = this.address.text;
     const limit = `${MAX_RESPONSE_BYTES / 1024} KiB`;
     return new EtcdError(
@@ -215,7 +221,7 @@ interface Connection {
   calls: number;
 }
 
-function buildMetadata({ token, requireLeader, timeoutMs }: CallOptions): OutgoingHttpHeaders {
+function buildGrpcMetadata({ token, requireLeader, timeoutMs }: CallOptions): OutgoingHttpHeaders {
   return {
     ...(token !== undefined && { token }),
     ...(requireLeader === true && { hasleader: 'true' }),

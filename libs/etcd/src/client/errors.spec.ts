@@ -1,8 +1,8 @@
 import { describeError } from '@etcd-kloset/errors';
-import { describeCallFailure } from './call-failure.ts';
+import { grpcStatusToEtcdError } from './call-failure.ts';
 import { combineFailures, EtcdError } from './etcd-error.ts';
 import { GRPC as status } from './grpc/call.ts';
-import { describeTlsFailure } from './dial-failure.ts';
+import { tlsErrorToEtcdError } from './dial-failure.ts';
 
 const FAILED_PRECONDITION = 9;
 const OUT_OF_RANGE = 11;
@@ -35,7 +35,7 @@ describe('the translation of gRPC errors', () => {
     [status.UNIMPLEMENTED, 'unknown service etcdserverpb.Maintenance', 'etcd.unsupported', false],
     [status.UNKNOWN, 'etcdserver: something new', 'etcd.failed', true],
   ])('%i "%s" is %s', (code, details, expected, retryable) => {
-    const error = describeCallFailure({ code, details }, { endpoint: 'e:2379', timeoutMs: 10_000 });
+    const error = grpcStatusToEtcdError({ code, details }, { endpoint: 'e:2379', timeoutMs: 10_000 });
     expect(error).toMatchObject({ code: expected, retryable, context: { endpoint: 'e:2379' } });
     expect(error.message).toMatch(/^e:2379 .*\.$/);
     expect(error.advice).toMatch(/\.$/);
@@ -43,7 +43,7 @@ describe('the translation of gRPC errors', () => {
 
   it('says that a backup needs the root role when permission is denied', () => {
     const denied = { code: status.PERMISSION_DENIED, details: 'etcdserver: permission denied' };
-    expect(describeCallFailure(denied, { endpoint: 'e', timeoutMs: 1 }).advice).toContain('root role');
+    expect(grpcStatusToEtcdError(denied, { endpoint: 'e', timeoutMs: 1 }).advice).toContain('root role');
   });
 });
 
@@ -68,18 +68,18 @@ describe('the translation of a failed handshake', () => {
     ['ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL', 'handshake'],
     ['ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE', 'client-certificate-required'],
   ])('%s is %s', (code, reason) => {
-    const error = describeTlsFailure(failed(code), attempt);
+    const error = tlsErrorToEtcdError(failed(code), attempt);
     expect(error).toMatchObject({ code: 'etcd.tls', context: { reason } });
     expect(error.message).toMatch(/^https:\/\/e:2379 /);
   });
 
   it('distinguishes an expired certificate from one that is not valid yet', () => {
-    expect(describeTlsFailure(failed('CERT_HAS_EXPIRED'), attempt).message).toContain('has expired');
-    expect(describeTlsFailure(failed('CERT_NOT_YET_VALID'), attempt).message).toContain('is not valid yet');
+    expect(tlsErrorToEtcdError(failed('CERT_HAS_EXPIRED'), attempt).message).toContain('has expired');
+    expect(tlsErrorToEtcdError(failed('CERT_NOT_YET_VALID'), attempt).message).toContain('is not valid yet');
   });
 
   it('blames the client certificate when there is one and the server sends an alert', () => {
-    const error = describeTlsFailure(failed('ERR_SSL_TLSV1_ALERT_UNKNOWN_CA'), {
+    const error = tlsErrorToEtcdError(failed('ERR_SSL_TLSV1_ALERT_UNKNOWN_CA'), {
       ...attempt,
       clientCertificate: '/pki/client.crt',
     });
@@ -89,7 +89,7 @@ describe('the translation of a failed handshake', () => {
 
   it('lists the names in a certificate that does not match the expected name', () => {
     const names = (cert: object) =>
-      describeTlsFailure(failed('ERR_TLS_CERT_ALTNAME_INVALID', { cert }), attempt).message;
+      tlsErrorToEtcdError(failed('ERR_TLS_CERT_ALTNAME_INVALID', { cert }), attempt).message;
     expect(names({ subject: { CN: 'x' }, subjectaltname: 'DNS:a.example, IP Address:192.0.2.1' })).toContain(
       'not for e but for a.example, 192.0.2.1.',
     );
@@ -98,7 +98,7 @@ describe('the translation of a failed handshake', () => {
   });
 
   it("omits Node's hints about its own command-line flags", () => {
-    expect(describeTlsFailure(failed('CERT_UNTRUSTED'), attempt).message).not.toContain('--some-option');
+    expect(tlsErrorToEtcdError(failed('CERT_UNTRUSTED'), attempt).message).not.toContain('--some-option');
   });
 });
 

@@ -53,7 +53,7 @@ export async function waitUntilMemberFreezes(
       continue;
     }
     const silentSince = heardAt();
-    if ((await unlessAborted(isOnlyMemberSilent(probes), signal)) && heardAt() === silentSince)
+    if ((await unlessAborted(isSilentWhileOthersAnswer(probes), signal)) && heardAt() === silentSince)
       return new EtcdError(
         'etcd.timeout',
         `${endpoint} has stopped answering, although other members answer.`,
@@ -67,7 +67,7 @@ export async function waitUntilMemberFreezes(
   }
 }
 
-async function isOnlyMemberSilent({ watched, others }: MemberProbes): Promise<boolean> {
+async function isSilentWhileOthersAnswer({ watched, others }: MemberProbes): Promise<boolean> {
   const answer = watched();
   const answersWithin = (ms: number): Promise<boolean> => withTimeoutOr(answer, ms, () => false);
   if (await answersWithin(ANSWER_MS)) return false;

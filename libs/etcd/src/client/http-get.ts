@@ -28,16 +28,23 @@ export async function httpGet(
   timeoutMs: number,
 ): Promise<HttpAnswer | undefined> {
   const { host, port } = address;
-  const limit = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+  const timeoutOrAbortSignal = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
   try {
-    const options = { ...filter?.requireAllowed(address), host, port, path, agent: false, signal: limit };
+    const options = {
+      ...filter?.requireAllowed(address),
+      host,
+      port,
+      path,
+      agent: false,
+      signal: timeoutOrAbortSignal,
+    };
     if (tls === undefined) return await readResponse(loadHttp().get(options));
-    const handshake = {
+    const tlsOptions = {
       ...buildHandshakeOptions(address, tls),
       ALPNProtocols: ['http/1.1'],
       secureContext: await loadSecureContext(tls),
     };
-    return await readResponse(loadHttps().get({ ...options, ...handshake }));
+    return await readResponse(loadHttps().get({ ...options, ...tlsOptions }));
   } catch {
     return undefined;
   }

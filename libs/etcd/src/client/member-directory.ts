@@ -1,9 +1,9 @@
 import { withTimeoutOr } from '@etcd-kloset/timing';
-import { findBalancedMembers } from './members-behind-load-balancer.ts';
+import { findMembersBehindLoadBalancer } from './members-behind-load-balancer.ts';
 import { type Member } from './member-types.ts';
 import { type EndpointSettings } from './connection-settings.ts';
 import { Endpoint } from './endpoint.ts';
-import { buildAddressKey, type EndpointAddress, parseEndpoint } from './endpoint-address.ts';
+import { toNormalizedHostPort, type EndpointAddress, parseEndpoint } from './endpoint-address.ts';
 import { combineFailures, EtcdError } from './etcd-error.ts';
 import { type Session } from './auth-session.ts';
 import { type ResponseHeader, STATUS } from './wire/messages.ts';
@@ -72,13 +72,13 @@ export class MemberDirectory {
   /** Finds an endpoint that reaches the member. Throws an `EtcdError` if there is none. */
   async findEndpoint(member: Member): Promise<Endpoint> {
     const id = parseMemberId(member);
-    const suspension = this.#suspended.get(member.id);
-    if (suspension !== undefined) throw suspension;
+    const frozenMemberError = this.#suspended.get(member.id);
+    if (frozenMemberError !== undefined) throw frozenMemberError;
     try {
       return this.#balanced.get(id) ?? (await this.#findDirectEndpoint(member));
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      await this.#searchBalancers();
+      await this.#findMembersBehindBalancers();
       const endpoint = this.#balanced.get(id);
       if (endpoint === undefined) throw error;
       return endpoint;
@@ -93,7 +93,7 @@ export class MemberDirectory {
     setTimeout(() => this.#suspended.delete(id), RETRY_AFTER_MS).unref();
   }
 
-  #searchBalancers(): Promise<void> {
+  #findMembersBehindBalancers(): Promise<void> {
     if (this.#search !== undefined) return this.#search;
     const search = Promise.all(
       this.#given.map((configuredEndpoint) => this.#searchBehindBalancer(configuredEndpoint)),
@@ -108,7 +108,7 @@ export class MemberDirectory {
   async #searchBehindBalancer(configuredEndpoint: Endpoint): Promise<void> {
     const firstMember = await this.#identifyMember(configuredEndpoint).catch(() => undefined);
     if (firstMember === undefined) return;
-    const balancedMembers = await findBalancedMembers({
+    const balancedMembers = await findMembersBehindLoadBalancer({
       first: firstMember,
       memberCount: this.members?.length ?? Infinity,
       connect: () => new Endpoint(configuredEndpoint.address, this.#settings),
@@ -122,7 +122,7 @@ export class MemberDirectory {
 
   async #findDirectEndpoint(member: Member): Promise<Endpoint> {
     const configuredMatch = await waitForFirstSuccess(
-      this.#given.map((endpoint) => this.#verifyIdentity(member, endpoint)),
+      this.#given.map((endpoint) => this.#requireEndpointReachesMember(member, endpoint)),
     );
     if (configuredMatch instanceof Endpoint) return configuredMatch;
     if (this.#onlyGiven) {
@@ -140,15 +140,15 @@ export class MemberDirectory {
       );
     }
     const advertisedEndpoint = await waitForFirstSuccess(
-      member.clientUrls.map((url) => this.#verifyAdvertised(member, url)),
+      member.clientUrls.map((url) => this.#verifyAdvertisedUrl(member, url)),
     );
     if (advertisedEndpoint instanceof Endpoint) return advertisedEndpoint;
     throw combineFailures(`reach the member ${describeMember(member)}`, advertisedEndpoint);
   }
 
-  async #verifyAdvertised(member: Member, url: string): Promise<Endpoint> {
+  async #verifyAdvertisedUrl(member: Member, url: string): Promise<Endpoint> {
     try {
-      return await this.#verifyIdentity(member, this.getOrCreateEndpoint(url));
+      return await this.#requireEndpointReachesMember(member, this.getOrCreateEndpoint(url));
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       if (error.code === 'etcd.bad-endpoint') throw unusableUrlError(url, member, error);
@@ -158,7 +158,7 @@ export class MemberDirectory {
     }
   }
 
-  async #verifyIdentity(member: Member, endpoint: Endpoint): Promise<Endpoint> {
+  async #requireEndpointReachesMember(member: Member, endpoint: Endpoint): Promise<Endpoint> {
     const id = await this.#identifyMember(endpoint);
     if (id !== parseMemberId(member) && member.isProxy !== true) throw wrongMemberError(endpoint, member, id);
     return endpoint;
@@ -171,9 +171,10 @@ export class MemberDirectory {
    */
   getOrCreateEndpoint(text: string): Endpoint {
     const address = parseEndpoint(text);
-    const key = buildAddressKey(address);
+    const key = toNormalizedHostPort(address);
     const knownEndpoint =
-      this.#given.find((endpoint) => buildAddressKey(endpoint.address) === key) ?? this.#advertised.get(key);
+      this.#given.find((endpoint) => toNormalizedHostPort(endpoint.address) === key) ??
+      this.#advertised.get(key);
     if (knownEndpoint !== undefined) return knownEndpoint;
     const endpoint = new Endpoint(this.#requiresTls ? withTls(address) : address, this.#settings);
     this.#advertised.set(key, endpoint);
@@ -223,10 +224,10 @@ export class MemberDirectory {
 
   async #requestMemberId(endpoint: Endpoint): Promise<bigint> {
     const { header } = await this.#session.call(endpoint, STATUS, undefined);
-    return this.#checkCluster(endpoint, header);
+    return this.#checkClusterAndGetMemberId(endpoint, header);
   }
 
-  #checkCluster(endpoint: Endpoint, { clusterId, memberId }: ResponseHeader): bigint {
+  #checkClusterAndGetMemberId(endpoint: Endpoint, { clusterId, memberId }: ResponseHeader): bigint {
     this.#cluster ??= { id: clusterId, endpoint };
     if (clusterId === this.#cluster.id) return memberId;
     const otherAddress = this.#cluster.endpoint.address.text;
@@ -280,7 +281,7 @@ function unreachableMemberError(member: Member, reason: string, advice: string):
 function withTls(address: EndpointAddress): EndpointAddress {
   return address.secure === true
     ? address
-    : { ...address, text: `https://${buildAddressKey(address)}`, secure: true };
+    : { ...address, text: `https://${toNormalizedHostPort(address)}`, secure: true };
 }
 
 function plainTextUrlError(url: string, cause: EtcdError): EtcdError {

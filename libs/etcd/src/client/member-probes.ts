@@ -13,12 +13,12 @@ export function createMemberProbes(
   member: Member,
   endpoint: Endpoint,
 ): MemberProbes {
-  let replacement: Endpoint | undefined;
+  let respondingEndpoint: Endpoint | undefined;
   const requestMemberList = (target: Endpoint) => session.call(target, MEMBER_LIST, { linearizable: false });
   const probeOther = async (other: Member): Promise<boolean> => {
     const target = await directory.findEndpoint(other);
     directory.requireExpectedMember(target, other, (await requestMemberList(target)).header);
-    replacement = target;
+    respondingEndpoint = target;
     return true;
   };
   return {
@@ -39,7 +39,7 @@ export function createMemberProbes(
             }),
         ),
     abandon(error) {
-      session.preferred = replacement;
+      session.preferred = respondingEndpoint;
       directory.suspend(member, endpoint, error);
     },
   };

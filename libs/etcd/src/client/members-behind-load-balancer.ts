@@ -19,7 +19,7 @@ const FAILURE_BUDGET_MS = 2_000;
  * @param options.memberCount the search ends when it has found this many members, including `first`
  * @returns the new connections by member id
  */
-export async function findBalancedMembers(options: {
+export async function findMembersBehindLoadBalancer(options: {
   readonly first: bigint;
   readonly memberCount: number;
   readonly connect: () => Endpoint;

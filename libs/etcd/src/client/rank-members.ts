@@ -58,7 +58,7 @@ interface Ordered {
 
 function rankMember(
   { member, status }: MemberView,
-  front: bigint,
+  highestRaftIndex: bigint,
   alarms: readonly Alarm[] | EtcdError,
 ): Ordered {
   if (status instanceof EtcdError) {
@@ -68,13 +68,13 @@ function rankMember(
         status: undefined,
         reasons: [],
         warnings: [],
-        alarms: selectAlarms(alarms, member),
+        alarms: listMemberAlarmTypes(alarms, member),
         excluded: [status.message, status.advice].filter((sentence) => sentence !== undefined).join(' '),
       },
       order: [1, member.name, member.id],
     };
   }
-  const lag = front > status.raftAppliedIndex ? front - status.raftAppliedIndex : 0n;
+  const lag = highestRaftIndex > status.raftAppliedIndex ? highestRaftIndex - status.raftAppliedIndex : 0n;
   const drawbacks = {
     corrupt: hasAlarm(alarms, member, 'CORRUPT'),
     learner: status.isLearner || member.isLearner,
@@ -96,7 +96,7 @@ function rankMember(
       status,
       reasons,
       warnings: collectWarnings(member, status, alarms),
-      alarms: selectAlarms(alarms, member),
+      alarms: listMemberAlarmTypes(alarms, member),
       excluded: undefined,
     },
     // A snapshot includes free pages, so the smallest file is the quickest to transfer.
@@ -123,11 +123,11 @@ function collectWarnings(
 }
 
 function hasAlarm(alarms: readonly Alarm[] | EtcdError, member: Member, type: Alarm['type']): boolean {
-  return selectAlarms(alarms, member).includes(type);
+  return listMemberAlarmTypes(alarms, member).includes(type);
 }
 
 /** Returns the alarms of a member. An alarm without a member id applies to all members. */
-function selectAlarms(alarms: readonly Alarm[] | EtcdError, member: Member): Alarm['type'][] {
+function listMemberAlarmTypes(alarms: readonly Alarm[] | EtcdError, member: Member): Alarm['type'][] {
   if (alarms instanceof EtcdError) return [];
   return alarms
     .filter(({ memberId }) => memberId === member.id || memberId === '0' || member.isProxy === true)

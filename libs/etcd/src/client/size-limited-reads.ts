@@ -19,7 +19,7 @@ export async function* readKeysInBatches(
   const parts = Array.from({ length: Math.ceil(keys.length / MAX_TXN_OPS) }, (_, part) =>
     keys.slice(part * MAX_TXN_OPS, (part + 1) * MAX_TXN_OPS),
   );
-  const readPart = (part: readonly Uint8Array[]) => readBatch(session, part, revision);
+  const readPart = (part: readonly Uint8Array[]) => readBatchUnlessTooLarge(session, part, revision);
   for await (const { item, result } of mapInOrder(parts, READS_AT_ONCE, readPart)) {
     if (result !== undefined) yield result;
     else {
@@ -31,7 +31,7 @@ export async function* readKeysInBatches(
 }
 
 /** @returns undefined if the keys do not fit into one request or response */
-async function readBatch(
+async function readBatchUnlessTooLarge(
   session: Session,
   keys: readonly Uint8Array[],
   revision: bigint,
@@ -50,7 +50,7 @@ async function readBatch(
 export type PageQuery = KeyQuery & { readonly limit: number };
 
 /** Reads a page, and lowers its limit until the response fits. */
-export async function readLargestPage<Page>(
+export async function readPageWithShrinkingLimit<Page>(
   query: PageQuery,
   read: (query: PageQuery) => Promise<Page>,
 ): Promise<Page> {

@@ -117,10 +117,10 @@ class SnapshotReader {
    * later.
    */
   #passToSink(pieces: readonly Uint8Array[], from: number): boolean {
-    for (let offset = from; offset < pieces.length && !this.#over; offset++) {
-      const backpressure = this.#onBlob(pieces[offset]!);
+    for (let pieceIndex = from; pieceIndex < pieces.length && !this.#over; pieceIndex++) {
+      const backpressure = this.#onBlob(pieces[pieceIndex]!);
       if (backpressure !== undefined) {
-        this.#pauseUntil(backpressure, () => this.#passToSink(pieces, offset + 1));
+        this.#pauseUntil(backpressure, () => this.#passToSink(pieces, pieceIndex + 1));
         return false;
       }
     }
@@ -306,12 +306,12 @@ export class SnapshotDecoder {
     while (offset < chunk.length) {
       switch (this.#state) {
         case 'prefix':
-          this.#readPrefix(chunk[offset++]!);
+          this.#consumePrefixByte(chunk[offset++]!);
           break;
         case 'tag':
         case 'varint':
         case 'length':
-          this.#readNumber(chunk[offset++]!);
+          this.#consumeVarintByte(chunk[offset++]!);
           break;
         case 'blob':
         case 'text':
@@ -332,7 +332,7 @@ export class SnapshotDecoder {
   }
 
   /** Reads the gRPC prefix: a compression flag and a four-byte length. */
-  #readPrefix(byte: number): void {
+  #consumePrefixByte(byte: number): void {
     if (this.#prefixAt === 0) {
       if (byte !== 0) throw malformedStreamError('a compressed message');
       this.#messageLeft = 0;
@@ -348,7 +348,7 @@ export class SnapshotDecoder {
     if (this.#messageLeft === 0) this.#endMessage();
   }
 
-  #readNumber(byte: number): void {
+  #consumeVarintByte(byte: number): void {
     if (--this.#messageLeft < 0) throw malformedStreamError('a field that is longer than its message');
     this.#value += (byte & 0x7f) * this.#weight;
     this.#weight *= 128;
@@ -361,7 +361,7 @@ export class SnapshotDecoder {
     this.#value = 0;
     this.#weight = 1;
     if (this.#state === 'tag') this.#beginField(value);
-    else if (this.#state === 'length') this.#beginBytes(value);
+    else if (this.#state === 'length') this.#beginFieldPayload(value);
     else {
       if (this.#field === REMAINING) this.#remaining = value;
       this.#endField();
@@ -375,13 +375,13 @@ export class SnapshotDecoder {
         this.#state = 'varint';
         break;
       case 1:
-        this.#beginBytes(8);
+        this.#beginFieldPayload(8);
         break;
       case 2:
         this.#state = 'length';
         break;
       case 5:
-        this.#beginBytes(4);
+        this.#beginFieldPayload(4);
         break;
       default:
         throw malformedStreamError(`a field of wire type ${tag % 8}`);
@@ -389,15 +389,15 @@ export class SnapshotDecoder {
     if (this.#messageLeft === 0 && this.#state !== 'prefix') throw malformedStreamError('a truncated field');
   }
 
-  #beginBytes(length: number): void {
-    const isBytes = this.#state === 'length';
+  #beginFieldPayload(length: number): void {
+    const isLengthDelimited = this.#state === 'length';
     if (length > this.#messageLeft) throw malformedStreamError('a field that is longer than its message');
     this.#fieldLeft = length;
     this.#state = 'skipped';
-    if (isBytes && this.#field === BLOB) {
+    if (isLengthDelimited && this.#field === BLOB) {
       this.#state = 'blob';
       this.#blobBytes += length;
-    } else if (isBytes && this.#field === VERSION && length <= TEXT_LIMIT) {
+    } else if (isLengthDelimited && this.#field === VERSION && length <= TEXT_LIMIT) {
       this.#state = 'text';
       this.#text = '';
     }

@@ -14,8 +14,8 @@ const loading = new WeakMap<EtcdTls, Promise<tls.SecureContext>>();
  * @throws EtcdError `etcd.file`, which names the file and the problem
  */
 export function loadSecureContext(settings: EtcdTls): Promise<tls.SecureContext> {
-  const cachedFiles = loading.get(settings);
-  if (cachedFiles !== undefined) return cachedFiles;
+  const pendingContext = loading.get(settings);
+  if (pendingContext !== undefined) return pendingContext;
   const context = buildSecureContext(settings).finally(() => loading.delete(settings));
   loading.set(settings, context);
   return context;

@@ -35,12 +35,12 @@ export async function* watchCluster(
   cluster: WatchedCluster,
   options: WatchOptions,
 ): AsyncGenerator<WatchedRevision, void, undefined> {
-  const { signal, lagTimeoutMs: usualLagMs = LAG_TIMEOUT_MS } = options;
+  const { signal, lagTimeoutMs: initialLagTimeoutMs = LAG_TIMEOUT_MS } = options;
   /** The members that have failed since the last delivered revision. */
   const failedMembers = new Set<string>();
   let { from } = options;
   let lastRevision: WatchedRevision | undefined;
-  let lagTimeoutMs = usualLagMs;
+  let lagTimeoutMs = initialLagTimeoutMs;
   let fragments = false;
   let interruption: { readonly member: Member | undefined; readonly error: EtcdError } | undefined;
   for (let failures = 0; ; failures++) {
@@ -70,7 +70,7 @@ export async function* watchCluster(
           lastRevision = watchedRevision;
           failures = 0;
           failedMembers.clear();
-          lagTimeoutMs = usualLagMs;
+          lagTimeoutMs = initialLagTimeoutMs;
         }
         yield watchedRevision;
       }
@@ -86,11 +86,11 @@ export async function* watchCluster(
       if (performance.now() - startedAt > LASTING_MS && getErrorCode(error) !== 'etcd.stalled') failures = 0;
       // A busy member may need long for a backlog of large revisions, and it starts over with each new watch.
       if (getErrorCode(error) === 'etcd.stalled') lagTimeoutMs *= 2;
-      const pause = PAUSES_MS[failures];
-      if (!isTemporary(error) || pause === undefined) throw error;
+      const retryDelayMs = PAUSES_MS[failures];
+      if (!isTemporary(error) || retryDelayMs === undefined) throw error;
       interruption ??= { member, error };
       if (member !== undefined) failedMembers.add(member.id);
-      await sleep(pause, undefined, { signal }).catch(() => undefined);
+      await sleep(retryDelayMs, undefined, { signal }).catch(() => undefined);
     }
   }
 }

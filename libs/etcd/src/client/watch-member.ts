@@ -196,7 +196,7 @@ class WatchProgress {
       this.#events = [];
     };
     for (const event of events) {
-      if (event.revision === this.#from - 1n) this.#requireKnown(event);
+      if (event.revision === this.#from - 1n) this.#requireEventSeenBefore(event);
       if (event.revision < this.#from) continue;
       if (event.revision !== this.last) finishRevision();
       this.last = event.revision;
@@ -210,10 +210,10 @@ class WatchProgress {
    * Checks that the event is among the known changes, in order. Known changes may be skipped, because etcd
    * can omit deletions.
    */
-  #requireKnown({ revision, keyValue }: WatchedEvent): void {
+  #requireEventSeenBefore({ revision, keyValue }: WatchedEvent): void {
     if (this.#before === undefined) return;
-    for (const earlierPrefix of this.#before) {
-      if (Buffer.compare(earlierPrefix, keyValue.subarray(0, earlierPrefix.length)) === 0) return;
+    for (const knownChangeBytes of this.#before) {
+      if (Buffer.compare(knownChangeBytes, keyValue.subarray(0, knownChangeBytes.length)) === 0) return;
     }
     throw clusterRestoredError(`now has different changes in revision ${revision}`);
   }

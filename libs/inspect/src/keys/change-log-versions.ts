@@ -2,7 +2,7 @@ import {
   chunkName,
   type Cluster,
   openChunk,
-  readRowsOfSegments,
+  readChunksOfSegments,
   iterateRowsOfKey,
   type SnapshotSummary,
   decodeWriteTimes,
@@ -118,7 +118,7 @@ export class ChangeLogVersions {
     );
     const { ring, id: cluster } = this.#cluster;
     let afterRevision = since.revision;
-    for await (const { head, chunk } of readRowsOfSegments(this.#cluster, segments, signal)) {
+    for await (const { head, chunk } of readChunksOfSegments(this.#cluster, segments, signal)) {
       // The revisions after an unreadable segment cannot be replayed.
       if (chunk === undefined) return;
       const chunkContext = { store: ring.store, cluster };

@@ -4,7 +4,7 @@ import {
   isNoisyResource,
   KubernetesError,
   type KubernetesObject,
-  describeExternalState,
+  findExternalStateAdvice,
   type ObjectKey,
   parseObjectKey,
   readObjectType,
@@ -84,7 +84,8 @@ export async function* iterateChangesBetween(
       place: parseObjectKey(key, prefixes),
       before: oldValue,
       after: now,
-      lookAfter: shownContent.is === 'object' ? describeExternalState(shownContent.object.object) : undefined,
+      lookAfter:
+        shownContent.is === 'object' ? findExternalStateAdvice(shownContent.object.object) : undefined,
     };
   }
 }

@@ -1,5 +1,5 @@
 import { decodeText } from '@etcd-kloset/errors';
-import { isObjectError, listClusterObjects, resolveSnapshot, readSummary } from '@etcd-kloset/kloset';
+import { isObjectError, listClusterObjects, readSnapshotWithRepairs, readSummary } from '@etcd-kloset/kloset';
 import { findEncryptionConfigs, type ValueDecryptor, createDecryptor } from '@etcd-kloset/kubernetes';
 import { readAttachments } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
@@ -44,7 +44,7 @@ async function findEarlierSnapshotWithAttachments(
     try {
       const { attachments } = await readSummary(cluster, id);
       if (attachments.length > 0)
-        return { cluster, ...(await resolveSnapshot({ cluster, id, markers }, true)) };
+        return { cluster, ...(await readSnapshotWithRepairs({ cluster, id, markers }, true)) };
     } catch (error) {
       if (!isObjectError(error)) throw error;
     }

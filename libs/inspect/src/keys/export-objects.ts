@@ -3,7 +3,7 @@ import {
   decodeObject,
   type JsonObject,
   KubernetesError,
-  findRecreator,
+  findRecreatingComponent,
   toManifest,
   type ManifestOptions,
   buildNodeCommands,
@@ -82,7 +82,8 @@ export async function exportObjects(
       if (parsedKey !== undefined && decodedObject !== undefined) {
         const { object, kind } = decodedObject;
         const isMadeAgain =
-          findRecreator(object) !== undefined || (recreate.includes('volumes') && isClaimedVolume(object));
+          findRecreatingComponent(object) !== undefined ||
+          (recreate.includes('volumes') && isClaimedVolume(object));
         if (!all && isMadeAgain) {
           madeAgain.set(kind, (madeAgain.get(kind) ?? 0) + 1);
           nodeRestoreCommands.push(...buildNodeCommands(object).map(shellCommand));

@@ -4,8 +4,8 @@ import {
   isLive,
   listClusterObjects,
   type ResolvedSnapshot,
-  resolveSnapshot,
-  readKeySection,
+  readSnapshotWithRepairs,
+  readChunkIndexSection,
   iterateRowsOfKey,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
@@ -82,7 +82,7 @@ export async function readKeyHistory(
     }
     const unreadChunks = map.rowChunks.filter(({ digest }) => !rows.has(digest));
     const chunkRows = await mapConcurrently(unreadChunks, SECTIONS_AT_ONCE, async (chunk) => {
-      const index = await readKeySection(abortableCluster(cluster, signal), chunk, signal);
+      const index = await readChunkIndexSection(abortableCluster(cluster, signal), chunk, signal);
       return Array.from(iterateRowsOfKey(index, decodeLatin1(key)), ({ row, rank }): Ranked => ({
         entry: new RowEntry(row, chunk.digest, row.key),
         rank,
@@ -137,7 +137,7 @@ export async function* readSnapshotRecords({
   const { markers } = await listClusterObjects(cluster, signal);
   const clusterWithSignal = abortableCluster(cluster, signal);
   const readSnapshot = ({ id }: SnapshotSummary): Promise<ResolvedSnapshot> =>
-    resolveSnapshot({ cluster: clusterWithSignal, id, markers }, true);
+    readSnapshotWithRepairs({ cluster: clusterWithSignal, id, markers }, true);
   for await (const { result } of mapInOrder(summaries, RECORDS_AT_ONCE, readSnapshot)) yield result;
 }
 

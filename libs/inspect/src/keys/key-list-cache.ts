@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { deserialize, serialize } from 'node:v8';
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
-import { cacheKeyList, readKeyList, type RowChunk, type SnapshotMap } from '@etcd-kloset/kloset';
+import { cacheKeyList, readCachedKeyList, type RowChunk, type SnapshotMap } from '@etcd-kloset/kloset';
 import { createEventLoopYielder, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { toKeyBounds, type KeyRange } from './key-view.ts';
 import { RowEntry } from './row-entry.ts';
@@ -71,7 +71,7 @@ interface Block {
 export async function readCachedKeys(snapshot: OpenedSnapshot): Promise<CachedKeys | undefined> {
   const { cluster, summary, map } = snapshot;
   if (countRows(map) < MIN_ROWS) return undefined;
-  const list = await readKeyList(cluster, summary.id, fingerprintChunks(map.rowChunks));
+  const list = await readCachedKeyList(cluster, summary.id, fingerprintChunks(map.rowChunks));
   try {
     return list === undefined
       ? undefined

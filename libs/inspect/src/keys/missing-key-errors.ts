@@ -1,4 +1,9 @@
-import { decodeObject, isNoisyResource, findRecreator, parseObjectKey } from '@etcd-kloset/kubernetes';
+import {
+  decodeObject,
+  isNoisyResource,
+  findRecreatingComponent,
+  parseObjectKey,
+} from '@etcd-kloset/kubernetes';
 import { isStorageError } from '@etcd-kloset/storage';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { parseKey } from './key-text.ts';
@@ -229,7 +234,8 @@ async function omitAutoRecreatedObjects(
   try {
     await view.read(entries, (at, value) => {
       const object = decodeObject(value)?.object;
-      if (object === undefined || findRecreator(object) === undefined) deletedKeys.push(deleted[at]!);
+      if (object === undefined || findRecreatingComponent(object) === undefined)
+        deletedKeys.push(deleted[at]!);
     });
   } catch (error) {
     // A hint does not justify a retrieval from cold storage.

@@ -1,5 +1,5 @@
 import {
-  parseCustomResource,
+  parseResourceFromCrd,
   decodeObject,
   resolveObjectName,
   type KnownTypes,
@@ -260,7 +260,7 @@ async function readResourcesFromCrds(
   const resources: Resource[] = [];
   await view.read(definitions, (_, value) => {
     const object = decodeObject(value)?.object;
-    const resource = object && parseCustomResource(object);
+    const resource = object && parseResourceFromCrd(object);
     if (resource !== undefined) resources.push(resource);
   });
   return resources;

@@ -5,7 +5,7 @@ import {
   type IndexedChunk,
   openChunk,
   readChunk,
-  readKeySection,
+  readChunkIndexSection,
   iterateRowsByKey,
 } from '@etcd-kloset/kloset';
 import {
@@ -59,7 +59,7 @@ export async function viewSnapshot(
   const cluster = abortableCluster(snapshot.cluster, signal);
   const readChunks = (): Promise<readonly IndexedChunk[]> =>
     mapConcurrently(map.rowChunks, SECTIONS_AT_ONCE, async (chunk) => ({
-      index: await readKeySection(cluster, chunk, signal),
+      index: await readChunkIndexSection(cluster, chunk, signal),
       live: chunk.live,
     }));
   // Only the snapshot's own last revision is cached, because the change log keeps growing.

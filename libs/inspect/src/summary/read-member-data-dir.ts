@@ -3,7 +3,12 @@ import { open, readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { type BoltBucket, BoltFile, fileSource } from '@etcd-kloset/bbolt';
 import { describeError } from '@etcd-kloset/errors';
-import { decodeRowsPayload, iterateLiveRows, readKeySection, createTableLoader } from '@etcd-kloset/kloset';
+import {
+  decodeRowsPayload,
+  iterateLiveRows,
+  readChunkIndexSection,
+  createTableLoader,
+} from '@etcd-kloset/kloset';
 import {
   crc32c,
   findUserKey,
@@ -187,7 +192,7 @@ async function collectSnapshotKeys(
   const chunksByDigest = new Map(map.rowChunks.map((chunk) => [chunk.digest, chunk]));
   const chunks = new RowChunks(
     map.rowChunks,
-    (digest) => readKeySection(store, chunksByDigest.get(digest)!, signal),
+    (digest) => readChunkIndexSection(store, chunksByDigest.get(digest)!, signal),
     (section) => decodeRowsPayload(section, undefined),
   );
   const keys = new LiveKeys(seed);

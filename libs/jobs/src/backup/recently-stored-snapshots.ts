@@ -38,9 +38,9 @@ export async function recentArrivals(
   return reply.flatMap((arrival, at) => {
     if (at % 2 === 1) return [];
     // Cluster names may contain spaces, so only the first space is a separator.
-    const space = arrival.indexOf(' ');
-    const cluster = arrival.slice(space + 1);
-    return [{ cluster, snapshot: arrival.slice(0, space), at: new Date(Number(reply[at + 1])) }];
+    const separatorIndex = arrival.indexOf(' ');
+    const cluster = arrival.slice(separatorIndex + 1);
+    return [{ cluster, snapshot: arrival.slice(0, separatorIndex), at: new Date(Number(reply[at + 1])) }];
   });
 }
 

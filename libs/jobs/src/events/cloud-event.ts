@@ -119,7 +119,7 @@ type IdBuilders = { readonly [Type in EventType]: ((data: EventData<Type>) => st
  * Events that happen once have a deterministic id, so a worker and a watcher that both report the same fact
  * produce the same id. Events that can recur, such as `cluster.unreachable`, need a new id each time.
  */
-const ids: IdBuilders = {
+const idBuildersByType: IdBuilders = {
   'backup.requested': ({ request }) => `${request}/requested`,
   'backup.started': ({ backup, attempt }) => `${backup}/started/${attempt}`,
   'backup.progress': ({ backup, progress }) => `${backup}/progress/${computeShortJsonHash(progress)}`,
@@ -179,8 +179,8 @@ export function listCommittedEventIds(backup: string): string[] {
 }
 
 /** The event types whose id is derived from their data. */
-export const IDENTIFIED_TYPES: readonly EventType[] = (Object.keys(ids) as EventType[]).filter(
-  (type) => ids[type] !== undefined,
+export const IDENTIFIED_TYPES: readonly EventType[] = (Object.keys(idBuildersByType) as EventType[]).filter(
+  (type) => idBuildersByType[type] !== undefined,
 );
 
 /**
@@ -188,7 +188,7 @@ export const IDENTIFIED_TYPES: readonly EventType[] = (Object.keys(ids) as Event
  * for types that can recur.
  */
 export function deriveEventId<Type extends EventType>(type: Type, data: EventData<Type>): string | undefined {
-  return ids[type]?.(data);
+  return idBuildersByType[type]?.(data);
 }
 
 function computeShortJsonHash(value: unknown): string {

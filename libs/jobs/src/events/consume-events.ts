@@ -96,23 +96,23 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
     while (!signal.aborted) {
       await retryUntilAborted(signal, async () => {
         try {
-          if (pendingCursor !== undefined) await handleOwnPending(pendingCursor);
+          if (pendingCursor !== undefined) await handleOwnPendingEntries(pendingCursor);
           pendingCursor = undefined;
           if (Date.now() >= nextClaimAt) {
             reportGap(await group.findGap());
-            await claimAbandoned();
+            await claimAndHandleAbandonedEntries();
             nextClaimAt = Date.now() + claimIdleMs / 2;
           }
           const newEntry = await group.readNew(Math.min(BLOCK_MS, claimIdleMs / 2));
           if (newEntry !== undefined) await handleEntry(newEntry);
         } catch (error) {
-          await recreateIfLost(error);
+          await recreateLostGroupOrRethrow(error);
         }
       });
     }
   }
 
-  async function handleOwnPending(from: string): Promise<void> {
+  async function handleOwnPendingEntries(from: string): Promise<void> {
     let afterId: string | undefined = from;
     while (afterId !== undefined && !signal.aborted) {
       const pendingEntry = await group.readOwnPending(afterId);
@@ -121,17 +121,17 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
     }
   }
 
-  async function claimAbandoned(): Promise<void> {
+  async function claimAndHandleAbandonedEntries(): Promise<void> {
     let startId = STREAM_START;
     do {
-      const { taken: claimedEntry, next: nextCursor } = await group.claimIdleEntry(claimIdleMs, startId);
-      for (const pendingEntry of claimedEntry) await handleEntry(pendingEntry);
+      const { taken: claimedEntries, next: nextCursor } = await group.claimIdleEntry(claimIdleMs, startId);
+      for (const pendingEntry of claimedEntries) await handleEntry(pendingEntry);
       startId = nextCursor;
     } while (startId !== STREAM_START && !signal.aborted);
   }
 
   /** If Redis has lost its data, the group is gone too. Everything now in the stream is then unread. */
-  async function recreateIfLost(error: unknown): Promise<void> {
+  async function recreateLostGroupOrRethrow(error: unknown): Promise<void> {
     const isGroupLost =
       error instanceof Error && !(error instanceof JobsError) && /NOGROUP|no such key/.test(error.message);
     if (!isGroupLost) throw error;
@@ -176,7 +176,7 @@ async function processEntry({ id, fields, deliveries }: Delivered, options: Opti
   const streamedEvent = { id, event: parsedEntry.event };
   // The limit is already exceeded: the previous consumer died during the last allowed delivery.
   if (deliveries > options.maxDeliveries)
-    return reportPoisonEvent(streamedEvent, deliveries - 1, undefined, options);
+    return tryReportPoisonEvent(streamedEvent, deliveries - 1, undefined, options);
   try {
     await options.handler(parsedEntry.event, { id, deliveries });
     return true;
@@ -184,11 +184,11 @@ async function processEntry({ id, fields, deliveries }: Delivered, options: Opti
     options.onError?.(error, streamedEvent);
     return deliveries < options.maxDeliveries
       ? false
-      : reportPoisonEvent(streamedEvent, deliveries, error, options);
+      : tryReportPoisonEvent(streamedEvent, deliveries, error, options);
   }
 }
 
-async function reportPoisonEvent(
+async function tryReportPoisonEvent(
   streamedEvent: StreamedEvent,
   deliveries: number,
   error: unknown,

@@ -58,7 +58,9 @@ export class ConsumerGroup {
   /** Creates the group unless it exists. */
   async create(from: '$' | '0'): Promise<void> {
     try {
-      await this.#run(this.#client.xgroup('CREATE', this.#stream, this.#group, from, 'MKSTREAM'));
+      await this.#awaitReplyUnlessAborted(
+        this.#client.xgroup('CREATE', this.#stream, this.#group, from, 'MKSTREAM'),
+      );
     } catch (error) {
       if (!(error instanceof Error && error.message.startsWith('BUSYGROUP'))) throw error;
     }
@@ -69,7 +71,10 @@ export class ConsumerGroup {
     // Read both in one transaction. Otherwise an entry that another consumer takes in between would look
     // lost.
     const transaction = this.#client.multi().xinfo('STREAM', this.#stream).xinfo('GROUPS', this.#stream);
-    const [info, groups] = (await this.#run(unwrapReplies(transaction.exec()))) as [unknown[], string[][]];
+    const [info, groups] = (await this.#awaitReplyUnlessAborted(unwrapReplies(transaction.exec()))) as [
+      unknown[],
+      string[][],
+    ];
     const readInfoField = (group: readonly string[], name: string) => group[group.indexOf(name) + 1]!;
     const ownGroup = groups.find((group) => readInfoField(group, 'name') === this.#group);
     return ownGroup === undefined
@@ -102,7 +107,7 @@ export class ConsumerGroup {
    * the group.
    */
   async claimIdleEntry(idleMs: number, from: string): Promise<{ taken: Delivered[]; next: string }> {
-    const reply = await this.#run(
+    const reply = await this.#awaitReplyUnlessAborted(
       this.#client.xautoclaim(this.#stream, this.#group, this.#consumer, idleMs, from, 'COUNT', 1),
     );
     const [nextCursor, entries, trimmedIds = []] = reply as [string, (RawEntry | null)[], string[]?];
@@ -115,7 +120,9 @@ export class ConsumerGroup {
 
   /** Sends a heartbeat for an entry that is being handled, so that other consumers do not claim it. */
   async heartbeat(id: string): Promise<void> {
-    await this.#run(this.#client.eval(HEARTBEAT, 1, this.#stream, this.#group, this.#consumer, id));
+    await this.#awaitReplyUnlessAborted(
+      this.#client.eval(HEARTBEAT, 1, this.#stream, this.#group, this.#consumer, id),
+    );
   }
 
   /**
@@ -129,18 +136,20 @@ export class ConsumerGroup {
       await undefinedOnAbort(AbortSignal.timeout(FINAL_ACK_TIMEOUT_MS), acknowledgement);
   }
 
-  #run<Result>(command: Promise<Result>): Promise<Result> {
+  #awaitReplyUnlessAborted<Result>(command: Promise<Result>): Promise<Result> {
     return unlessAborted(orRedisError(command), this.#signal);
   }
 
   async #readFirstEntry(pendingRead: Promise<unknown>): Promise<RawEntry | undefined> {
-    const reply = (await this.#run(pendingRead)) as
+    const reply = (await this.#awaitReplyUnlessAborted(pendingRead)) as
       readonly (readonly [string, readonly RawEntry[]])[] | null;
     return reply?.[0]?.[1][0];
   }
 
   async #withDeliveryCount([id, fields]: RawEntry): Promise<Delivered> {
-    const pendingEntries = await this.#run(this.#client.xpending(this.#stream, this.#group, id, id, 1));
+    const pendingEntries = await this.#awaitReplyUnlessAborted(
+      this.#client.xpending(this.#stream, this.#group, id, id, 1),
+    );
     const [firstEntry] = pendingEntries as (readonly [string, string, number, number])[];
     return { id, fields: fields ?? undefined, deliveries: firstEntry?.[3] ?? 1 };
   }

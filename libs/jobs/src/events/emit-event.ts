@@ -100,8 +100,8 @@ export async function emitOnce<Type extends EventType>(
     );
   }
   const event = makeEvent(type, data, { source: redis.source, ...options });
-  const [wasAdded] = await emitEventsOnce(redis, [event], options);
-  return wasAdded as StreamedEvent<Type> | undefined;
+  const [addedEvent] = await emitEventsOnce(redis, [event], options);
+  return addedEvent as StreamedEvent<Type> | undefined;
 }
 
 /**
@@ -113,12 +113,12 @@ export async function emitEventsOnce(
   events: readonly CloudEvent[],
   options: Pick<EmitOptions, 'keep'> = {},
 ): Promise<StreamedEvent[]> {
-  const names = events.map((event) => keys.emitted(redis.prefix, event.id));
+  const deduplicationKeys = events.map((event) => keys.emitted(redis.prefix, event.id));
   const addResults = (await orRedisError(
     redis.client.eval(
       EMIT_ONCE,
-      names.length + 1,
-      ...names,
+      deduplicationKeys.length + 1,
+      ...deduplicationKeys,
       keys.events(redis.prefix),
       EMITTED_TTL_MS,
       options.keep ?? EVENTS_KEPT,

@@ -8,17 +8,17 @@ import {
   uuid,
 } from '../backup/backup-job.ts';
 
-const ofBackup = { backup: uuid, cluster: clusterName, store: storeName };
+const backupFields = { backup: uuid, cluster: clusterName, store: storeName };
 /** `store` is the replication target and `from` is the source. */
-const ofCopy = { cluster: clusterName, store: storeName, from: storeName, snapshot: z.string() };
-const ofDrill = {
+const copyFields = { cluster: clusterName, store: storeName, from: storeName, snapshot: z.string() };
+const drillFields = {
   cluster: clusterName,
   store: storeName,
   snapshot: z.string(),
   /** Set when the drill restored a requested point in time instead of the latest snapshot. */
   revision: z.number().optional(),
 };
-const ofThaw = {
+const thawFields = {
   cluster: clusterName,
   store: storeName,
   snapshot: z.string(),
@@ -79,24 +79,24 @@ export const massDeletionSchema = z.object({
  */
 export const eventSchemas = {
   'backup.requested': z.object({
-    ...ofBackup,
+    ...backupFields,
     trigger: z.enum(TRIGGERS),
     /** The request id. It differs from `backup` when the request joined a backup that had not started. */
     request: uuid,
     joined: z.boolean(),
     requestedBy: z.string().optional(),
   }),
-  'backup.started': z.object({ ...ofBackup, attempt: uuid }),
-  'backup.progress': z.object({ ...ofBackup, progress: backupProgressSchema }),
+  'backup.started': z.object({ ...backupFields, attempt: uuid }),
+  'backup.progress': z.object({ ...backupFields, progress: backupProgressSchema }),
   /**
    * The snapshot is in the store, and all objects it needs were found there. `result.proof` says whether it
    * is verified.
    */
-  'backup.committed': z.object({ ...ofBackup, result: backupResultSchema }),
-  'backup.failed': z.object({ ...ofBackup, error: failure }),
+  'backup.committed': z.object({ ...backupFields, result: backupResultSchema }),
+  'backup.failed': z.object({ ...backupFields, error: failure }),
   /** Follows `backup.committed` when the stored snapshot could not be verified. */
-  'backup.unproven': z.object({ ...ofBackup, snapshot: z.string(), reason: z.string() }),
-  'backup.mismatch': z.object({ ...ofBackup, snapshot: z.string(), reason: z.string() }),
+  'backup.unproven': z.object({ ...backupFields, snapshot: z.string(), reason: z.string() }),
+  'backup.mismatch': z.object({ ...backupFields, snapshot: z.string(), reason: z.string() }),
   /** A request was rejected, for example because the cluster is unknown. */
   'request.refused': z.object({
     request: uuid,
@@ -196,16 +196,16 @@ export const eventSchemas = {
   'retention.resumed': z.object({ cluster: clusterName, store: storeName }),
   /** A test restore succeeded: an etcd started on the restored snapshot and served the expected data. */
   'drill.passed': z.object({
-    ...ofDrill,
+    ...drillFields,
     /** The time until the restored etcd served requests. */
     recoveryMs: z.number(),
   }),
   /** A test restore failed. `error` has the reason. */
-  'drill.failed': z.object({ ...ofDrill, error: failure }),
+  'drill.failed': z.object({ ...drillFields, error: failure }),
   /** A snapshot and all its objects were replicated from `from` to `store`. */
-  'copy.completed': z.object({ ...ofCopy, objects: z.number(), bytes: z.number() }),
+  'copy.completed': z.object({ ...copyFields, objects: z.number(), bytes: z.number() }),
   /** Replication failed permanently or was retried for a day. `error` has the reason. */
-  'copy.failed': z.object({ ...ofCopy, error: failure }),
+  'copy.failed': z.object({ ...copyFields, error: failure }),
   /**
    * Emitted once when `store` starts to lack snapshots of `from` that are older than `replication.lagAfter`.
    */
@@ -220,9 +220,9 @@ export const eventSchemas = {
   /** Replication has caught up after `copy.lagging`. */
   'copy.recovered': z.object({ store: storeName, from: storeName }),
   /** All chunks of a snapshot were retrieved from cold storage and can be read. */
-  'thaw.completed': z.object({ ...ofThaw, objects: z.number(), bytes: z.number() }),
+  'thaw.completed': z.object({ ...thawFields, objects: z.number(), bytes: z.number() }),
   /** Retrieval from cold storage failed permanently or timed out. `error` has the reason. */
-  'thaw.failed': z.object({ ...ofThaw, error: failure }),
+  'thaw.failed': z.object({ ...thawFields, error: failure }),
   /**
    * Values from a snapshot were read through the API. The event is emitted before the values are sent. Long
    * key lists are split over several events.

@@ -99,13 +99,13 @@ export async function* readBatches(
   let afterId: string | undefined = from === '$' ? undefined : from;
   try {
     for (;;) {
-      const step = await retryUntilAborted(signal, () =>
+      const batch = await retryUntilAborted(signal, () =>
         unlessAborted(readNextBatch(client, stream, afterId, blockMs), signal),
       );
-      if (step === undefined) return;
-      if (step.gap !== undefined) onGap?.(step.gap);
-      afterId = step.after;
-      yield step.entries;
+      if (batch === undefined) return;
+      if (batch.gap !== undefined) onGap?.(batch.gap);
+      afterId = batch.after;
+      yield batch.entries;
     }
   } finally {
     signal.removeEventListener('abort', disconnectClient);

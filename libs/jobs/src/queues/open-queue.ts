@@ -38,7 +38,7 @@ export function openQueue<Name extends QueueName>(
   const queue = new CheckedQueue(kind, name, {
     connection: redis.client,
     prefix: redis.prefix,
-    defaultJobOptions: jobOptions(kind),
+    defaultJobOptions: buildDefaultJobOptions(kind),
     ...(options.telemetry === undefined ? {} : { telemetry: options.telemetry }),
     // The ready and version checks would block while Redis is unavailable.
     ...(redis.failFast ? { skipWaitingForReady: true, skipVersionCheck: true } : {}),
@@ -47,7 +47,7 @@ export function openQueue<Name extends QueueName>(
   return queue as unknown as JobQueue<Name>;
 }
 
-function jobOptions(kind: QueueKind): JobsOptions {
+function buildDefaultJobOptions(kind: QueueKind): JobsOptions {
   const { attempts, keepCompleted, keepFailed } = QUEUE_POLICIES[kind];
   return {
     attempts,

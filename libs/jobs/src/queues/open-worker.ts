@@ -58,7 +58,7 @@ export function openWorker<Name extends QueueName, Result>(
   if (redis.failFast) throw new TypeError('a worker needs a connection that waits for Redis');
   const kind = kindOfQueue(name);
   const policy = QUEUE_POLICIES[kind];
-  let wasFull = false;
+  let wasRedisFull = false;
   // BullMQ passes the signal only to a function that declares three parameters.
   const processJob = async (
     job: Job<JobData[KindOf<Name>], Result>,
@@ -70,8 +70,8 @@ export function openWorker<Name extends QueueName, Result>(
       runningJob.signal.throwIfAborted();
       // BullMQ hands out delayed jobs even from a full Redis. Test a write first, to avoid work whose result
       // cannot be saved.
-      if (wasFull) await redis.client.set(keys.writeProbe(redis.prefix), '1', 'PX', 1000);
-      wasFull = false;
+      if (wasRedisFull) await redis.client.set(keys.writeProbe(redis.prefix), '1', 'PX', 1000);
+      wasRedisFull = false;
       job.data = validateReceivedJobData(kind, job.data) as JobData[KindOf<Name>];
       return await processor(job, token!, runningJob.signal);
     } catch (error) {
@@ -80,11 +80,11 @@ export function openWorker<Name extends QueueName, Result>(
         throw new WaitingError();
       }
       if (isRedisFull(error)) {
-        wasFull = true;
+        wasRedisFull = true;
         await postponeJob(job, token);
         throw new DelayedError();
       }
-      throw await toBullError(error, worker, policy);
+      throw await throttleAndConvertToBullError(error, worker, policy);
     } finally {
       runningJob.done();
     }
@@ -143,10 +143,10 @@ function keepLocksWhenRedisIsFull({ client }: RedisHandle, worker: Worker, lockD
 /** `Worker.rateLimit` works only if a limiter is set. This limit is high enough never to apply by itself. */
 const UNREACHABLE_LIMIT = { max: 1_000_000, duration: 1000 };
 
-function lockLostError(job: string): JobsError {
+function lockLostError(jobId: string): JobsError {
   return new JobsError(
     'job.lock-lost',
-    `The worker lost the lock of job ${job}. Another worker may be running it.`,
+    `The worker lost the lock of job ${jobId}. Another worker may be running it.`,
     {
       retryable: true,
     },
@@ -160,21 +160,25 @@ function isBullControlFlowError(error: unknown): boolean {
   );
 }
 
-async function toBullError(error: unknown, worker: Worker, { throttling }: QueuePolicy): Promise<Error> {
+async function throttleAndConvertToBullError(
+  error: unknown,
+  worker: Worker,
+  { throttling }: QueuePolicy,
+): Promise<Error> {
   if (isBullControlFlowError(error) || error instanceof UnrecoverableError) return error as Error;
-  const redisError = toRedisError(error) ?? error;
-  const reason = formatFailure(toJobFailure(redisError));
-  if (throttling !== 'never' && isKlosetError(redisError) && throttling.codes.includes(redisError.code)) {
+  const cause = toRedisError(error) ?? error;
+  const reason = formatFailure(toJobFailure(cause));
+  if (throttling !== 'never' && isKlosetError(cause) && throttling.codes.includes(cause.code)) {
     // Pause the whole queue. This still uses up an attempt, so a store that throttles forever eventually
     // fails the job.
     await worker.getBackend().setRateLimit(throttling.pauseMs);
   }
-  const result =
-    isKlosetError(redisError) && !redisError.retryable ? new UnrecoverableError(reason) : new Error(reason);
-  result.cause = redisError;
+  const bullError =
+    isKlosetError(cause) && !cause.retryable ? new UnrecoverableError(reason) : new Error(reason);
+  bullError.cause = cause;
   // Keep the stack trace of the original error.
-  if (error instanceof Error && error.stack !== undefined) result.stack = error.stack;
-  return result;
+  if (error instanceof Error && error.stack !== undefined) bullError.stack = error.stack;
+  return bullError;
 }
 
 /** Returns the `Retry-After` delay recorded in the error, or 0. */
@@ -194,15 +198,15 @@ interface RunningJob {
 }
 
 const runningJobs = new WeakMap<Worker, Map<string, AbortController>>();
-const refusing = new WeakSet<Worker>();
+const workersRefusingJobs = new WeakSet<Worker>();
 
-function trackJob(worker: Worker, job: string, signal: AbortSignal): RunningJob {
+function trackJob(worker: Worker, jobId: string, signal: AbortSignal): RunningJob {
   const jobs = runningJobs.get(worker) ?? new Map<string, AbortController>();
   runningJobs.set(worker, jobs);
   const controller = new AbortController();
-  jobs.set(job, controller);
+  jobs.set(jobId, controller);
   // A job that was being fetched when the shutdown began is returned to the queue immediately.
-  if (refusing.has(worker)) controller.abort(interruptedError());
+  if (workersRefusingJobs.has(worker)) controller.abort(interruptedError());
   return {
     signal: AbortSignal.any([controller.signal, signal]),
     get interrupted() {
@@ -211,13 +215,13 @@ function trackJob(worker: Worker, job: string, signal: AbortSignal): RunningJob 
     },
     done: () => {
       // After a lost lock, the same job may be running twice in this process.
-      if (jobs.get(job) === controller) jobs.delete(job);
+      if (jobs.get(jobId) === controller) jobs.delete(jobId);
     },
   };
 }
 
-function abortJob(worker: Worker, job: string, reason: JobsError): void {
-  runningJobs.get(worker)?.get(job)?.abort(reason);
+function abortJob(worker: Worker, jobId: string, reason: JobsError): void {
+  runningJobs.get(worker)?.get(jobId)?.abort(reason);
 }
 
 function hasRunningJobs(worker: Worker): boolean {
@@ -226,7 +230,7 @@ function hasRunningJobs(worker: Worker): boolean {
 
 /** Makes the worker return every newly fetched job to the queue. */
 function refuseNewJobs(worker: Worker): void {
-  refusing.add(worker);
+  workersRefusingJobs.add(worker);
 }
 
 /** Aborts the running jobs. Each returns to the queue when its processor throws. */

@@ -22,27 +22,33 @@ export interface QueueDepth {
  * Reads the depths of several queues in two round trips. A queue that never had a job is reported as empty.
  */
 export async function queueDepths(redis: RedisHandle, queues: readonly QueueName[]): Promise<QueueDepth[]> {
-  const counts = redis.client.pipeline();
+  const countPipeline = redis.client.pipeline();
   for (const queue of queues) {
     const buildQueueKey = (part: string): string => `${redis.prefix}:${queue}:${part}`;
-    counts
+    countPipeline
       .llen(buildQueueKey('wait'))
       .llen(buildQueueKey('active'))
       .zcard(buildQueueKey('delayed'))
       .zcard(buildQueueKey('waiting-children'));
-    counts.zcard(buildQueueKey('failed')).zcard(buildQueueKey('completed')).lindex(buildQueueKey('wait'), -1);
+    countPipeline
+      .zcard(buildQueueKey('failed'))
+      .zcard(buildQueueKey('completed'))
+      .lindex(buildQueueKey('wait'), -1);
   }
-  const answers = await unwrapReplies(counts.exec());
-  const rows = queues.map((_, at) => answers.slice(at * 7, at * 7 + 7));
-  const ages = redis.client.pipeline();
+  const answers = await unwrapReplies(countPipeline.exec());
+  const repliesByQueue = queues.map((_, at) => answers.slice(at * 7, at * 7 + 7));
+  const timestampPipeline = redis.client.pipeline();
   queues.forEach((queue, at) => {
-    ages.hmget(`${redis.prefix}:${queue}:${(rows[at]![6] as string | null) ?? ''}`, 'timestamp', 'opts');
+    timestampPipeline.hmget(
+      `${redis.prefix}:${queue}:${(repliesByQueue[at]![6] as string | null) ?? ''}`,
+      'timestamp',
+      'opts',
+    );
   });
-  const jobTimestamps = (await unwrapReplies(ages.exec())) as [string | null, string | null][];
+  const jobTimestamps = (await unwrapReplies(timestampPipeline.exec())) as [string | null, string | null][];
   return queues.map((queue, at) => {
-    const [waitingCount, activeCount, delayedCount, waitingChildren, failedCount, completedCount] = rows[
-      at
-    ] as number[];
+    const [waitingCount, activeCount, delayedCount, waitingChildren, failedCount, completedCount] =
+      repliesByQueue[at] as number[];
     const dueAt = computeDueTime(...jobTimestamps[at]!);
     return {
       queue,
@@ -66,14 +72,14 @@ export async function queuesWithWork<Name extends QueueName>(
   queues: readonly Name[],
 ): Promise<Name[]> {
   // BullMQ scores a delayed job with its due time in milliseconds multiplied by 4096.
-  const now = (Date.now() + 1) * 4096;
+  const maxDueScore = (Date.now() + 1) * 4096;
   const batch = redis.client.pipeline();
   for (const queue of queues) {
     const buildQueueKey = (part: string): string => `${redis.prefix}:${queue}:${part}`;
     batch
       .llen(buildQueueKey('wait'))
       .llen(buildQueueKey('active'))
-      .zcount(buildQueueKey('delayed'), '-inf', now);
+      .zcount(buildQueueKey('delayed'), '-inf', maxDueScore);
   }
   const counts = (await unwrapReplies(batch.exec())) as number[];
   return queues.filter((_, at) => counts.slice(at * 3, at * 3 + 3).some((count) => count > 0));
@@ -97,13 +103,13 @@ export async function findUnservedQueues(
         ? 0
         : await orRedisError(client.zcount(buildQueueKey('delayed'), '-inf', (Date.now() - waitMs) * 4096));
     if (oldestWaitMs <= waitMs && overdueCount === 0 && active === 0) continue;
-    const listActive = (): Promise<string[]> =>
+    const listActiveJobIds = (): Promise<string[]> =>
       orRedisError(client.lrange(buildQueueKey('active'), 0, SAMPLED_JOBS - 1));
-    const ids = await listActive();
-    const signsOfLife = [buildQueueKey('limiter'), ...ids.map((id) => buildQueueKey(`${id}:lock`))];
-    if ((await orRedisError(client.exists(signsOfLife))) > 0) continue;
+    const ids = await listActiveJobIds();
+    const workerActivityKeys = [buildQueueKey('limiter'), ...ids.map((id) => buildQueueKey(`${id}:lock`))];
+    if ((await orRedisError(client.exists(workerActivityKeys))) > 0) continue;
     // A busy worker may have finished those jobs, and released their locks, since they were listed.
-    if ((await listActive()).join() === ids.join()) unservedQueues.push(queue);
+    if ((await listActiveJobIds()).join() === ids.join()) unservedQueues.push(queue);
   }
   return unservedQueues;
 }
@@ -143,8 +149,8 @@ export async function findUnrunDrill(
  * The time at which a job became due. An initial delay, such as a schedule's jitter, does not count as
  * waiting.
  */
-function computeDueTime(added: string | null, options: string | null): number | undefined {
-  if (added === null) return undefined;
-  const { delay = 0 } = JSON.parse(options ?? '{}') as { readonly delay?: number };
-  return Number(added) + delay;
+function computeDueTime(addedAtMs: string | null, jobOptionsJson: string | null): number | undefined {
+  if (addedAtMs === null) return undefined;
+  const { delay = 0 } = JSON.parse(jobOptionsJson ?? '{}') as { readonly delay?: number };
+  return Number(addedAtMs) + delay;
 }

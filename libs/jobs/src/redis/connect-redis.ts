@@ -72,15 +72,15 @@ export function connectRedis(options: ConnectRedisOptions): RedisHandle {
   const isTls = parsedUrl.isTls || tls !== undefined;
   const settings = {
     credentials: createCredentialsReader(parsedUrl.credentials, options.readUrl),
-    tls: isTls ? () => withSystemCas(typeof tls === 'function' ? tls() : tls) : undefined,
+    tls: isTls ? () => withDefaultCas(typeof tls === 'function' ? tls() : tls) : undefined,
   };
   const master = trackMaster(settings);
   const openClient = (fast: boolean): Redis => {
-    const { mostMs, ...kind } = fast ? FAIL_FAST : WAIT_FOR_REDIS;
+    const { mostMs, ...retryOptions } = fast ? FAIL_FAST : WAIT_FOR_REDIS;
     const clientOptions = {
       ...COMMON_OPTIONS,
       ...master.options,
-      ...kind,
+      ...retryOptions,
       ...(isTls && { tls: {} }),
       retryStrategy: (times: number): number => reconnectDelayMs(master.tries(times), mostMs),
       connectionName: options.name,
@@ -89,7 +89,7 @@ export function connectRedis(options: ConnectRedisOptions): RedisHandle {
       sentinel === undefined
         ? new MasterRedis(url, clientOptions)
         : new MasterRedis({ ...clientOptions, ...toSentinelOptions(sentinel, settings) });
-    return reportErrors(newClient, options.onError);
+    return attachErrorListener(newClient, options.onError);
   };
   const client = openClient(failFast);
   return {
@@ -103,7 +103,7 @@ export function connectRedis(options: ConnectRedisOptions): RedisHandle {
   };
 }
 
-function withSystemCas(tls: RedisTls = {}): RedisTls {
+function withDefaultCas(tls: RedisTls = {}): RedisTls {
   return { ...tls, ca: tls.ca ?? readTrustedCertificates() };
 }
 
@@ -143,11 +143,11 @@ const WAIT_FOR_REDIS = { maxRetriesPerRequest: null, mostMs: 2000 } as const;
 const FAIL_FAST = { maxRetriesPerRequest: 1, commandTimeout: FAST_COMMAND_MS, mostMs: 500 } as const;
 
 /** Exponential back-off in milliseconds, with jitter so that workers do not all reconnect at once. */
-function reconnectDelayMs(times: number, limit: number): number {
-  return Math.round(Math.min(limit, 50 * 2 ** (times - 1)) * (0.5 + Math.random()));
+function reconnectDelayMs(attempt: number, maxBaseDelayMs: number): number {
+  return Math.round(Math.min(maxBaseDelayMs, 50 * 2 ** (attempt - 1)) * (0.5 + Math.random()));
 }
 
-function reportErrors(client: Redis, onError: ConnectRedisOptions['onError']): Redis {
+function attachErrorListener(client: Redis, onError: ConnectRedisOptions['onError']): Redis {
   // Without a listener ioredis prints errors itself.
   client.on('error', (error: Error) => {
     // A failed AUTH command contains the password, and callers receive this same error object.

@@ -27,9 +27,9 @@ interface Master {
  */
 export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
   /** The cluster node that owns the keys, if it is not the configured address. */
-  let owner: Address | undefined;
+  let slotOwnerAddress: Address | undefined;
   let lastAddress: Address | undefined;
-  let isRefused = false;
+  let wasCommandRejected = false;
   let refusals = 0;
   let refusedAt = -Infinity;
 
@@ -46,7 +46,7 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
 
     override connect(emitError: EmitError): Promise<Socket> {
       const { host = 'localhost', port = 6379, family } = this.#options;
-      const targetAddress = owner ?? { host, port };
+      const targetAddress = slotOwnerAddress ?? { host, port };
       lastAddress = targetAddress;
       this.#emitError = emitError;
       this.connecting = true;
@@ -61,7 +61,7 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
       stream.once('close', () => {
         // The node may be gone permanently. Fall back to the configured address, which redirects to the new
         // owner.
-        if (owner === targetAddress) owner = undefined;
+        if (slotOwnerAddress === targetAddress) slotOwnerAddress = undefined;
       });
       return Promise.resolve(stream);
     }
@@ -83,12 +83,12 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
   }
 
   /** @returns whether the rejected command can succeed on another server, or on this one later */
-  function isRedirectOrReadOnly(message: string): boolean {
+  function handleRedirectOrReadOnly(message: string): boolean {
     const [, host, port] = /^MOVED \d+ (.*):(\d+)$/.exec(message) ?? [];
     // Errors from Lua scripts have READONLY in the middle of the message.
     if (port === undefined) return /^(CLUSTERDOWN|TRYAGAIN) |(^|[ -])READONLY /.test(message);
     // An empty host means another port on the same host.
-    owner = { host: host === '' ? lastAddress!.host : host!, port: Number(port) };
+    slotOwnerAddress = { host: host === '' ? lastAddress!.host : host!, port: Number(port) };
     return true;
   }
 
@@ -96,8 +96,8 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
     options: {
       Connector: MasterConnector,
       reconnectOnError: ({ message }) => {
-        if (!isRedirectOrReadOnly(message)) return false;
-        isRefused = true;
+        if (!handleRedirectOrReadOnly(message)) return false;
+        wasCommandRejected = true;
         // For ioredis, 2 means: reconnect and resend the command.
         return 2;
       },
@@ -105,10 +105,10 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
     tries(times) {
       const now = performance.now();
       if (now - refusedAt > REFUSALS_APART_MS) refusals = 0;
-      if (isRefused) {
+      if (wasCommandRejected) {
         refusals++;
         refusedAt = now;
-        isRefused = false;
+        wasCommandRejected = false;
       }
       return Math.max(times, refusals);
     },

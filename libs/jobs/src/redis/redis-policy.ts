@@ -22,15 +22,15 @@ const OLDEST = [6, 2] as const;
  * persistence, so a missing append-only file is only a warning if `CONFIG` is unavailable.
  */
 export async function assertRedisPolicy(client: Redis, options: RedisPolicyOptions = {}): Promise<void> {
-  const facts = await readServerSettings(client);
+  const serverSettings = await readServerSettings(client);
   const unknownSettings: string[] = [];
-  if (facts.isReadOnly) throw toRedisError(new Error('READONLY It is a replica.'))!;
-  if (facts.version === undefined) unknownSettings.push('its version');
-  else if (isVersionTooOld(facts.version)) throw tooOldError(facts.version);
-  if (facts.policy === undefined) unknownSettings.push('maxmemory-policy');
-  else if (facts.policy !== 'noeviction') throw evictionError(facts.policy);
-  if (facts.appendOnly === undefined) unknownSettings.push('appendonly');
-  else if (!facts.appendOnly && options.allowNoPersistence !== true) {
+  if (serverSettings.isReadOnly) throw toRedisError(new Error('READONLY It is a replica.'))!;
+  if (serverSettings.version === undefined) unknownSettings.push('its version');
+  else if (isVersionTooOld(serverSettings.version)) throw tooOldError(serverSettings.version);
+  if (serverSettings.policy === undefined) unknownSettings.push('maxmemory-policy');
+  else if (serverSettings.policy !== 'noeviction') throw evictionError(serverSettings.policy);
+  if (serverSettings.appendOnly === undefined) unknownSettings.push('appendonly');
+  else if (!serverSettings.appendOnly && options.allowNoPersistence !== true) {
     if (await isConfigAccessible(client, 'appendonly')) throw notPersistentError();
     options.onWarning?.(
       'Redis has no append-only file and does not allow CONFIG, which is typical of managed services. ' +
@@ -38,9 +38,13 @@ export async function assertRedisPolicy(client: Redis, options: RedisPolicyOptio
     );
   }
   const { leastMemory = 0, onWarning } = options;
-  if (facts.memory !== undefined && facts.memory > 0 && facts.memory < leastMemory) {
+  if (
+    serverSettings.memory !== undefined &&
+    serverSettings.memory > 0 &&
+    serverSettings.memory < leastMemory
+  ) {
     onWarning?.(
-      `Redis may use ${facts.memory} bytes, but should have ${leastMemory}, twice the size of the staging area. ` +
+      `Redis may use ${serverSettings.memory} bytes, but should have ${leastMemory}, twice the size of the staging area. ` +
         'Raise its maxmemory, or lower limits.stagingBytes.',
     );
   }

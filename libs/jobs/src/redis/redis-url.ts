@@ -32,8 +32,8 @@ const SENTINEL_URL = /^(rediss?\+sentinel:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/is;
  * @throws JobsError `redis.bad-url`, which does not quote the URL, because it may contain a password
  */
 export function parseRedisUrl(text: string): RedisUrl {
-  const [, start, hosts, remainingText] = SENTINEL_URL.exec(text.trim()) ?? [];
-  const url = URL.parse(hosts === undefined ? text : `${start!}sentinel${remainingText!}`);
+  const [, schemeAndUserInfo, hosts, remainingText] = SENTINEL_URL.exec(text.trim()) ?? [];
+  const url = URL.parse(hosts === undefined ? text : `${schemeAndUserInfo!}sentinel${remainingText!}`);
   if (url === null) throw badUrlError('it is not a URL');
   if (!/^rediss?(\+sentinel)?:$/.test(url.protocol))
     throw badUrlError('it does not begin with redis:// or rediss://');
@@ -47,12 +47,12 @@ export function parseRedisUrl(text: string): RedisUrl {
     if (!/^(\/\d*)?$/.test(url.pathname)) throw badUrlError('its path must be a database number');
     return sharedFields;
   }
-  const [, name, db = '0'] = /^\/([\w.-]+)(?:\/(\d+))?\/?$/.exec(url.pathname) ?? [];
-  if (name === undefined)
+  const [, masterName, db = '0'] = /^\/([\w.-]+)(?:\/(\d+))?\/?$/.exec(url.pathname) ?? [];
+  if (masterName === undefined)
     throw badUrlError('its path must be the name of the master that the Sentinels monitor');
   return {
     ...sharedFields,
-    sentinel: { sentinels: hosts.split(',').map(parseSentinelAddress), name, db: Number(db) },
+    sentinel: { sentinels: hosts.split(',').map(parseSentinelAddress), name: masterName, db: Number(db) },
   };
 }
 

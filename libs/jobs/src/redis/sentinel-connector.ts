@@ -35,7 +35,7 @@ export function toSentinelOptions(
         if (settings.tls !== undefined) this.options.tls = this.options.sentinelTLS = settings.tls();
         return await super.connect((_type, error) => failures.push(error.message));
       } catch (error) {
-        this.firstError = error instanceof Error ? explainFailure(name, failures, error) : undefined;
+        this.firstError = error instanceof Error ? toSentinelError(name, failures, error) : undefined;
         return new Socket().destroy();
       }
     }
@@ -55,10 +55,10 @@ export function toSentinelOptions(
 }
 
 /** @param failures the message of ioredis for each Sentinel */
-function explainFailure(name: string, failures: readonly string[], error: Error): Error {
+function toSentinelError(masterName: string, failures: readonly string[], error: Error): Error {
   const options = { retryable: true, cause: new Error(failures.join('; ') || error.message) };
   if (failures.some((message) => /No such master|invalid reply/.test(message)))
-    return new JobsError('redis.unreachable', `The Sentinels know no master named ${name}.`, {
+    return new JobsError('redis.unreachable', `The Sentinels know no master named ${masterName}.`, {
       ...options,
       advice:
         'Check the name at the end of the Redis URL. `redis-cli -p 26379 SENTINEL MASTERS` lists the names.',

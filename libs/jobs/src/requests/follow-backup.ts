@@ -67,7 +67,7 @@ export async function* followBackup(
   const types: readonly EventType[] = progress ? [...TYPES, 'backup.progress'] : TYPES;
   const startId = `${Math.max(0, initialState.at - MAX_CLOCK_SKEW_MS)}-0`;
   let nextPollAt = 0;
-  let missingCount = 0;
+  let jobNotFoundCount = 0;
   for await (const entries of readBatches(redis, { from: startId, signal, blockMs: POLL_INTERVAL_MS })) {
     for (const entry of entries) {
       if (!matchesFilter(entry, { types })) continue;
@@ -97,19 +97,19 @@ export async function* followBackup(
       case 'accepted':
         return [
           ...tracker.setBackup(outcome.backup),
-          ...(await eventsFromJob({ ...outcome, backup: tracker.backup! })),
+          ...(await rebuildFinalEventsFromJob({ ...outcome, backup: tracker.backup! })),
         ];
     }
   }
 
   /** Rebuilds the final events from the backup's job if they are overdue. */
-  async function eventsFromJob({ backup, store, source }: AcceptedBackup): Promise<CloudEvent[]> {
+  async function rebuildFinalEventsFromJob({ backup, store, source }: AcceptedBackup): Promise<CloudEvent[]> {
     if (tracker.ended) return [];
     const work = retryUntilAborted(signal, () => lookUpBackup(redis, { backup, store, source }));
     const outcome = await undefinedOnAbort(signal, work);
     // The dispatcher may record a request as accepted just before it adds the job, so tolerate one miss.
-    missingCount = outcome === 'unknown' ? missingCount + 1 : 0;
-    if (missingCount > 1) throw unknownRequestError(request);
+    jobNotFoundCount = outcome === 'unknown' ? jobNotFoundCount + 1 : 0;
+    if (jobNotFoundCount > 1) throw unknownRequestError(request);
     if (outcome === undefined || outcome === 'running' || outcome === 'unknown') return [];
     if (Date.now() - outcome.endedAt < LATE_MS) return [];
     return outcome.events.flatMap((event) => tracker.processEvent(event));
@@ -164,20 +164,20 @@ export class RequestTracker {
   processEvent(event: CloudEvent): CloudEvent[] {
     if (this.#hasEnded) return [];
     if (isEventOfType(event, 'request.refused'))
-      return event.data.request === this.#request ? this.#accept(event) : [];
+      return event.data.request === this.#request ? this.#acceptUnlessDuplicate(event) : [];
     if (isEventOfType(event, 'backup.requested')) {
       if (event.data.request !== this.#request) return [];
-      return [...this.#accept(event), ...this.setBackup(event.data.backup)];
+      return [...this.#acceptUnlessDuplicate(event), ...this.setBackup(event.data.backup)];
     }
     if (!('backup' in event.data)) return [];
     if (this.#backup === undefined) {
       if (!isEventOfType(event, 'backup.progress')) this.#bufferedEvents.push(event);
       return [];
     }
-    return event.data.backup === this.#backup ? this.#accept(event) : [];
+    return event.data.backup === this.#backup ? this.#acceptUnlessDuplicate(event) : [];
   }
 
-  #accept(event: CloudEvent): CloudEvent[] {
+  #acceptUnlessDuplicate(event: CloudEvent): CloudEvent[] {
     if (this.#seenIds.has(event.id)) return [];
     // Progress events arrive every second, so their ids are not remembered and duplicates may pass.
     if (!isEventOfType(event, 'backup.progress')) this.#seenIds.add(event.id);

@@ -23,7 +23,7 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 /** How long the state of a request is kept. */
 export const REQUEST_STATE_TTL_MS = 7 * DAY_MS;
 
-const ofRequest = {
+const requestFields = {
   request: uuid,
   cluster: clusterName,
   /** When the request was made (RFC 3339). */
@@ -37,14 +37,14 @@ const ofRequest = {
  */
 export const requestStateSchema = z.discriminatedUnion('state', [
   z.object({
-    ...ofRequest,
+    ...requestFields,
     state: z.literal('accepted'),
     backup: uuid,
     store: storeName,
     joined: z.boolean(),
   }),
   z.object({
-    ...ofRequest,
+    ...requestFields,
     state: z.literal('refused'),
     error: z.object({ code: z.string(), message: z.string(), advice: z.string().optional() }),
   }),
@@ -99,14 +99,14 @@ export async function lookUpRequest(redis: RedisHandle, request: string): Promis
 }
 
 function toRequestOutcome(state: RequestState): RequestOutcome {
-  const stateTimeMs = Date.parse(state.at);
+  const requestedAtMs = Date.parse(state.at);
   const { source } = state;
   if (state.state === 'accepted')
-    return { is: 'accepted', at: stateTimeMs, backup: state.backup, store: state.store, source };
+    return { is: 'accepted', at: requestedAtMs, backup: state.backup, store: state.store, source };
   const { request, cluster, error } = state;
   return {
     is: 'refused',
-    at: stateTimeMs,
+    at: requestedAtMs,
     events: [makeEvent('request.refused', { request, cluster, error }, { source })],
   };
 }

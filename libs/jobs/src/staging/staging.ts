@@ -254,7 +254,7 @@ export class Staging {
   ): Promise<void> {
     const { perBackupBytes, perStoreBytes, totalBytes, expiryMs } = this.limits;
     const lease = buildLeaseName(ref, name);
-    const tryReserveSpace = async (): Promise<boolean> => {
+    const tryReserveAndWrite = async (): Promise<boolean> => {
       const answer = await this.#runScript(
         RESERVE,
         ...[ref.backup, ref.attempt, name, store, bytes.length],
@@ -268,25 +268,30 @@ export class Staging {
       if (arrivalReply === 'superseded') throw supersededError(ref);
       return arrivalReply === 'ok';
     };
-    const runLeaveScript = (): Promise<unknown> => this.#runScript(LEAVE, lease, store);
-    await waitForSpace(tryReserveSpace, runLeaveScript, signal, expiryMs);
+    const leaveWaitingLists = (): Promise<unknown> => this.#runScript(LEAVE, lease, store);
+    await waitForSpace(tryReserveAndWrite, leaveWaitingLists, signal, expiryMs);
   }
 
   /** Writes data with a short expiry. The script that records the data extends the expiry. */
   async #writeData(name: string, bytes: Uint8Array): Promise<void> {
     const value = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    await orRedisError(this.#getBulkClient().set(this.#buildKey('data', name), value, 'PX', RESERVED_MS));
+    await orRedisError(
+      this.#getChunkDataConnection().set(this.#buildKey('data', name), value, 'PX', RESERVED_MS),
+    );
   }
 
   async #readData(name: string): Promise<Buffer | undefined> {
-    return (await orRedisError(this.#getBulkClient().getBuffer(this.#buildKey('data', name)))) ?? undefined;
+    return (
+      (await orRedisError(this.#getChunkDataConnection().getBuffer(this.#buildKey('data', name)))) ??
+      undefined
+    );
   }
 
   /**
    * Chunk data uses a separate connection, so that large transfers do not delay lock renewals and job
    * fetches.
    */
-  #getBulkClient(): Redis {
+  #getChunkDataConnection(): Redis {
     this.#bulk ??= this.#redis.duplicateForBlocking();
     return this.#bulk;
   }

@@ -22,18 +22,18 @@ export async function waitForSpace(
   signal.addEventListener('abort', onAbort, { once: true });
   // Prevent an unhandled rejection if the abort comes while nothing awaits this promise.
   abortPromise.catch(() => undefined);
-  let fullSince: number | undefined;
+  let redisFullSince: number | undefined;
   try {
-    for (let wait = SHORTEST_MS; ; wait = Math.min(LONGEST_MS, wait * 1.5)) {
+    for (let delayMs = SHORTEST_MS; ; delayMs = Math.min(LONGEST_MS, delayMs * 1.5)) {
       try {
         if (await Promise.race([reserve(), abortPromise])) return;
-        fullSince = undefined;
+        redisFullSince = undefined;
       } catch (error) {
         if (signal.aborted || !isJobsError(error) || error.code !== 'redis.full') throw error;
-        fullSince ??= Date.now();
-        if (Date.now() - fullSince > fullRedisMs) throw error;
+        redisFullSince ??= Date.now();
+        if (Date.now() - redisFullSince > fullRedisMs) throw error;
       }
-      await Promise.race([sleep(wait * (0.5 + Math.random() / 2)), abortPromise]);
+      await Promise.race([sleep(delayMs * (0.5 + Math.random() / 2)), abortPromise]);
     }
   } catch (error) {
     // A failure is harmless, because the writer's place in the waiting list expires after a few seconds anyway.

@@ -6,7 +6,7 @@ import { type StoreTask } from './store-jobs.ts';
 import { massDeletionSchema } from '../events/event-types.ts';
 
 const failure = z.object({ code: z.string(), message: z.string(), advice: z.string().optional() });
-const amount = z.object({ objects: z.number(), bytes: z.number() });
+const objectCountAndBytes = z.object({ objects: z.number(), bytes: z.number() });
 const times = { startedAt: z.string(), finishedAt: z.string() };
 
 const schemas = {
@@ -15,16 +15,16 @@ const schemas = {
     ...times,
     forgotten: z.number(),
     removed: z.number(),
-    freed: amount,
+    freed: objectCountAndBytes,
     /** Objects that cannot be deleted yet, with the reason and the earliest time of deletion. */
-    waiting: z.array(amount.extend({ why: z.string(), from: z.string().optional() })),
+    waiting: z.array(objectCountAndBytes.extend({ why: z.string(), from: z.string().optional() })),
     /** Clusters for which retention or pruning is paused until an operator has reviewed them. */
     stopped: z.array(z.object({ cluster: z.string(), what: z.enum(['forget', 'prune']), error: failure })),
   }),
   check: z.object({
     ...times,
-    read: amount,
-    frozen: amount,
+    read: objectCountAndBytes,
+    frozen: objectCountAndBytes,
     /** For each cluster, the number of corrupt or missing objects and of the snapshots that need them. */
     clusters: z.array(
       z.object({ cluster: z.string(), problems: z.number(), snapshots: z.number(), at: z.string() }),

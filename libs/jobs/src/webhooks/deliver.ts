@@ -66,14 +66,14 @@ export async function deliver(
     });
   }
   const body = Buffer.from(JSON.stringify(event));
-  const delivery = options.delivery ?? encodeURIComponent(event.id);
+  const deliveryId = options.delivery ?? encodeURIComponent(event.id);
   const timestamp = Math.floor(Date.now() / 1000);
   const headers = {
     'content-type': 'application/cloudevents+json; charset=utf-8',
     'x-kloset-signature': signatureHeader(webhook.secrets, timestamp, body),
     'x-kloset-event': event.type,
-    'x-kloset-delivery': delivery,
-    ...standardWebhookHeaders(webhook.secrets, delivery, timestamp, body),
+    'x-kloset-delivery': deliveryId,
+    ...standardWebhookHeaders(webhook.secrets, deliveryId, timestamp, body),
   };
   return postToWebhook(webhook, { body, headers }, options);
 }
@@ -181,9 +181,9 @@ function statusError(
       context: { ...context, retryAfterMs },
     });
   }
-  const redirects = status >= 300 && status < 400;
-  return new JobsError('webhook.refused', `${summary}${redirects ? '; redirects are not followed' : ''}.`, {
-    advice: redirects ? 'Configure the URL it redirects to.' : "Check the receiver's logs for this request.",
+  const isRedirect = status >= 300 && status < 400;
+  return new JobsError('webhook.refused', `${summary}${isRedirect ? '; redirects are not followed' : ''}.`, {
+    advice: isRedirect ? 'Configure the URL it redirects to.' : "Check the receiver's logs for this request.",
     context,
   });
 }

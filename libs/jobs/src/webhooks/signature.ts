@@ -13,7 +13,7 @@ const DEFAULT_TOLERANCE_SECONDS = 300;
  * unset.
  */
 export function signWebhook(secret: string, timestamp: number, body: string | Uint8Array): string {
-  assertSecret(secret);
+  assertSecretNotEmpty(secret);
   return createHmac('sha256', secret).update(`${timestamp}.`).update(body).digest('hex');
 }
 
@@ -46,7 +46,7 @@ export function standardWebhookHeaders(
 ): Readonly<Record<'webhook-id' | 'webhook-timestamp' | 'webhook-signature', string>> {
   const escapedId = id.replaceAll('.', '%2E');
   const signatures = secrets.map((secret) => {
-    assertSecret(secret);
+    assertSecretNotEmpty(secret);
     const hmac = createHmac('sha256', decodeSecret(secret)).update(`${escapedId}.${timestamp}.`).update(body);
     return `v1,${hmac.digest('base64')}`;
   });
@@ -85,7 +85,7 @@ export interface VerifyWebhookOptions {
  */
 export function verifyWebhook(options: VerifyWebhookOptions): boolean {
   const { secret, header, body, toleranceSeconds = DEFAULT_TOLERANCE_SECONDS, now = Date.now() } = options;
-  assertSecret(secret);
+  assertSecretNotEmpty(secret);
   if (typeof header !== 'string' || header.length > 1000) return false;
   const fields = header.split(',').map((field) => field.trim());
   const [timestamp, extraTimestamp] = readFieldValues(fields, 't');
@@ -105,7 +105,7 @@ function readFieldValues(fields: readonly string[], name: string): string[] {
   return fields.filter((field) => field.startsWith(`${name}=`)).map((field) => field.slice(name.length + 1));
 }
 
-function assertSecret(secret: string): void {
+function assertSecretNotEmpty(secret: string): void {
   if (secret !== '') return;
   throw new JobsError('webhook.no-secret', 'The webhook secret is empty.', {
     advice: 'Check that the secret is loaded correctly. Generate one with: openssl rand -hex 32',

@@ -13,7 +13,7 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { snapshotName, tableName } from '../format/object-names.ts';
+import { snapshotRecordName, tableName } from '../format/object-names.ts';
 import { createDiskCache, type ObjectCache } from './disk-cache.ts';
 
 const store = 'a'.repeat(32);
@@ -100,7 +100,7 @@ describe('the disk cache', () => {
     // Reading an entry counts as using it.
     await cache.get(table('1'));
     await cache.put(table('a'), hundred);
-    await cache.put(snapshotName(cluster, '20261124t193145123z-9f86d081'), hundred);
+    await cache.put(snapshotRecordName(cluster, '20261124t193145123z-9f86d081'), hundred);
     const there = await Promise.all(Array.from('123456789a').map((digit) => exists(entryFile(table(digit)))));
     expect(there).toEqual([true, false, false, true, true, true, true, true, true, true]);
   });

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
 import { lstat, open, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { chownFile, makeFolderForOwner } from '@etcd-kloset/storage';
+import { chownFile, createFolderInheritingOwner } from '@etcd-kloset/storage';
 import { type ObjectKind, parseObjectName } from '../format/object-names.ts';
 
 /**
@@ -71,18 +71,18 @@ const LARGEST_SHARE = 1 / 4;
  * Creates a cache that keeps objects under their own names in `<folder>/<store>`, and evicts the least
  * recently used.
  *
- * @param store the store's id, which keeps the entries of different stores apart
+ * @param storeId the store's id, which keeps the entries of different stores apart
  */
 export function createDiskCache(
-  store: string,
+  storeId: string,
   { folder, maxBytes = DEFAULT_CACHE_BYTES, isBesideStore = false, warn }: DiskCacheOptions,
 ): ObjectCache {
   const shouldCache = isBesideStore ? isSummariesOrKeyListEntry : isCacheable;
   let isBroken = false;
   /** The folder's size at the last scan, plus the bytes written since. Undefined before the first scan. */
-  let total: number | undefined;
+  let totalBytes: number | undefined;
   let evictionPromise: Promise<void> | undefined;
-  const getEntryPath = (name: string): string => path.join(folder, store, name);
+  const getEntryPath = (name: string): string => path.join(folder, storeId, name);
 
   function disableCache(error: unknown): void {
     if (isBroken) return;
@@ -92,12 +92,12 @@ export function createDiskCache(
     );
   }
 
-  async function evictIfFull(added: number): Promise<void> {
-    total = total === undefined ? undefined : total + added;
-    if (total !== undefined && total <= maxBytes) return;
+  async function evictIfFull(addedBytes: number): Promise<void> {
+    totalBytes = totalBytes === undefined ? undefined : totalBytes + addedBytes;
+    if (totalBytes !== undefined && totalBytes <= maxBytes) return;
     // Concurrent writes share one eviction pass.
     evictionPromise ??= evictOldest(folder, maxBytes).then((remainingBytes) => {
-      total = remainingBytes;
+      totalBytes = remainingBytes;
       evictionPromise = undefined;
     });
     await evictionPromise;
@@ -155,7 +155,7 @@ async function readEntry(file: string, maxBytes: number): Promise<Buffer | undef
 /** Writes atomically, but without fsync. An entry that a power cut corrupts simply fails verification. */
 async function writeEntry(file: string, parts: readonly Uint8Array[]): Promise<void> {
   const temporaryFile = `${file}.${randomBytes(6).toString('hex')}.tmp`;
-  const owner = await makeFolderForOwner(path.dirname(file), 0o700);
+  const owner = await createFolderInheritingOwner(path.dirname(file), 0o700);
   try {
     const handle = await open(temporaryFile, 'wx', 0o600);
     try {
@@ -198,35 +198,35 @@ interface CacheEntry {
  */
 async function evictOldest(folder: string, maxBytes: number): Promise<number> {
   const files: CacheEntry[] = [];
-  let total = 0;
-  for await (const entry of scanEntries(folder)) {
+  let totalBytes = 0;
+  for await (const entry of scanEntriesAndDeleteStaleTemps(folder)) {
     files.push(entry);
-    total += entry.size;
+    totalBytes += entry.size;
   }
-  if (total <= maxBytes) return total;
+  if (totalBytes <= maxBytes) return totalBytes;
   files.sort((a, b) => a.usedMs - b.usedMs);
   for (const { file, size } of files) {
-    if (total <= maxBytes * EVICTION_TARGET) break;
+    if (totalBytes <= maxBytes * EVICTION_TARGET) break;
     await rm(file, { force: true });
-    total -= size;
+    totalBytes -= size;
   }
-  return total;
+  return totalBytes;
 }
 
-async function* scanEntries(folder: string): AsyncGenerator<CacheEntry> {
-  for (const store of await readdir(folder)) {
-    if (!/^[0-9a-f]{32}$/.test(store)) continue;
-    const root = path.join(folder, store);
+async function* scanEntriesAndDeleteStaleTemps(folder: string): AsyncGenerator<CacheEntry> {
+  for (const storeId of await readdir(folder)) {
+    if (!/^[0-9a-f]{32}$/.test(storeId)) continue;
+    const root = path.join(folder, storeId);
     for (const entry of await readdir(root, { recursive: true, withFileTypes: true })) {
       if (!entry.isFile()) continue;
       const file = path.join(entry.parentPath, entry.name);
       const name = path.relative(root, file).split(path.sep).join('/');
-      const object = name.replace(/\.[0-9a-f]{12}\.tmp$/, '');
-      if (!isCacheable(object)) continue;
+      const nameWithoutTempSuffix = name.replace(/\.[0-9a-f]{12}\.tmp$/, '');
+      if (!isCacheable(nameWithoutTempSuffix)) continue;
       // Another process may have removed it since.
       const info = await lstat(file).catch(() => undefined);
       if (info === undefined) continue;
-      if (object === name) yield { file, size: info.size, usedMs: info.mtimeMs };
+      if (nameWithoutTempSuffix === name) yield { file, size: info.size, usedMs: info.mtimeMs };
       else if (Date.now() - info.mtimeMs > ABANDONED_MS) await rm(file, { force: true });
     }
   }

@@ -5,7 +5,7 @@
  * damage: the predecessor of a segment is missing, and no other segment or snapshot holds the missing revisions.
  */
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
-import { isObservation } from './history-evidence.ts';
+import { recordsEtcdHistory } from './history-evidence.ts';
 import { type SegmentHeader } from './segment.ts';
 
 /** The revisions greater than `after` and up to `to`. */
@@ -30,7 +30,11 @@ export type SnapshotExtent = Pick<SnapshotSummary, 'id' | 'revision' | 'compactR
   readonly etcd: Pick<SnapshotSummary['etcd'], 'clusterId' | 'timeline'>;
 };
 
-export function getSnapshotSpan({ revision, compactRevision, encoding }: SnapshotExtent): RevisionSpan {
+export function getSnapshotRevisionSpan({
+  revision,
+  compactRevision,
+  encoding,
+}: SnapshotExtent): RevisionSpan {
   const endRevision = Math.max(1, revision);
   return { after: (encoding === 'rows' ? Math.max(1, compactRevision) : endRevision) - 1, to: endRevision };
 }
@@ -46,9 +50,9 @@ export function findHoles<Segment extends LinkedSegment>(
   snapshots: readonly RevisionSpan[],
   isNewestTimeline: boolean,
 ): ChangeLogHole<Segment>[] {
-  const observations = segments.filter(isObservation).sort((a, b) => a.after - b.after);
+  const historySegments = segments.filter(recordsEtcdHistory).sort((a, b) => a.after - b.after);
   const latestRevision = snapshots.reduce((highest, { to }) => Math.max(highest, to), 0);
-  const spans = [...observations, ...snapshots].sort((a, b) => a.after - b.after);
+  const spans = [...historySegments, ...snapshots].sort((a, b) => a.after - b.after);
   const holes: ChangeLogHole<Segment>[] = [];
   let reachedRevision: number | undefined;
   let nextIndex = 0;
@@ -56,8 +60,8 @@ export function findHoles<Segment extends LinkedSegment>(
     const afterRevision = reachedRevision ?? spanStart;
     reachedRevision = Math.max(afterRevision, end);
     if (spanStart <= afterRevision) continue;
-    while ((observations[nextIndex]?.after ?? Infinity) < spanStart) nextIndex++;
-    const nextSegment = observations[nextIndex];
+    while ((historySegments[nextIndex]?.after ?? Infinity) < spanStart) nextIndex++;
+    const nextSegment = historySegments[nextIndex];
     const mayHaveExpired = nextIndex === 0 && !(isNewestTimeline && afterRevision >= latestRevision);
     const hasBase = snapshots.some((snapshot) => snapshot.to <= afterRevision);
     if (
@@ -94,15 +98,19 @@ export function findClusterHoles<
 >(segments: readonly Segment[], snapshots: readonly SnapshotExtent[]): ChangeLogHole<Segment>[] {
   const getTimelineKey = ({ etcd }: SnapshotExtent): string =>
     buildClusterTimelineKey(etcd.clusterId, etcd.timeline);
-  const liveBackups = snapshots
+  const snapshotsWithClusterId = snapshots
     .filter(({ etcd }) => etcd.clusterId !== undefined)
     .sort((a, b) => (a.id < b.id ? -1 : 1));
   const segmentsByTimeline = Map.groupBy(segments, ({ etcdCluster, timeline }) =>
     buildClusterTimelineKey(etcdCluster, timeline),
   );
   return [...segmentsByTimeline].flatMap(([key, timelineSegments]) => {
-    const bases = liveBackups.filter((each) => getTimelineKey(each) === key);
-    return findHoles(timelineSegments, bases.map(getSnapshotSpan), bases.at(-1) === liveBackups.at(-1));
+    const timelineSnapshots = snapshotsWithClusterId.filter((each) => getTimelineKey(each) === key);
+    return findHoles(
+      timelineSegments,
+      timelineSnapshots.map(getSnapshotRevisionSpan),
+      timelineSnapshots.at(-1) === snapshotsWithClusterId.at(-1),
+    );
   });
 }
 
@@ -111,12 +119,12 @@ function continuesLostSegment(
   holeEnd: number,
   snapshots: readonly RevisionSpan[],
 ): boolean {
-  const holdsStart = (span: RevisionSpan): boolean => span.after < after && after <= span.to;
+  const containsSegmentStart = (span: RevisionSpan): boolean => span.after < after && after <= span.to;
   // Segments of version 0.2 and earlier do not name their predecessor.
-  if (connectedAt === undefined) return after === holeEnd && !snapshots.some(holdsStart);
+  if (connectedAt === undefined) return after === holeEnd && !snapshots.some(containsSegmentStart);
   return (
     previous !== undefined &&
-    (after === holeEnd || snapshots.some((span) => span.after === holeEnd && holdsStart(span)))
+    (after === holeEnd || snapshots.some((span) => span.after === holeEnd && containsSegmentStart(span)))
   );
 }
 

@@ -10,7 +10,7 @@ import { crc32c } from '@etcd-kloset/mvcc';
 export interface Checkpoint {
   /** The CRC-32C of the revision's first row. */
   readonly firstRow: number;
-  /** See {@link checksumLaterRows}. Undefined if a compaction may have removed rows, or an earlier version did not record it. */
+  /** See {@link checksumRowsAfterFirst}. Undefined if a compaction may have removed rows, or an earlier version did not record it. */
   readonly laterRows: number | undefined;
 }
 
@@ -22,7 +22,7 @@ export type Checkpoints = ReadonlyMap<number, Checkpoint>;
  *
  * @param rowCrcs of all rows of one revision, in their order
  */
-export function checksumLaterRows(rowCrcs: readonly number[]): number {
+export function checksumRowsAfterFirst(rowCrcs: readonly number[]): number {
   if (rowCrcs.length < 2) return 0;
   const bytes = Buffer.alloc(4 * (rowCrcs.length - 1));
   for (const [index, crc] of rowCrcs.slice(1).entries()) bytes.writeUInt32LE(crc, 4 * index);
@@ -31,7 +31,7 @@ export function checksumLaterRows(rowCrcs: readonly number[]): number {
 
 /** @param isComplete whether these are certainly all rows of the revision */
 export function createCheckpoint(rowCrcs: readonly number[], isComplete = true): Checkpoint {
-  return { firstRow: rowCrcs[0]!, laterRows: isComplete ? checksumLaterRows(rowCrcs) : undefined };
+  return { firstRow: rowCrcs[0]!, laterRows: isComplete ? checksumRowsAfterFirst(rowCrcs) : undefined };
 }
 
 /** Whether both checkpoints are known, and prove that the rows differ. */

@@ -8,7 +8,7 @@
 import { type Cluster, readSnapshot } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
-import { readRowChecksums, type RowChecksums } from './row-checksums.ts';
+import { readFirstRowChecksums, type RowChecksums } from './row-checksums.ts';
 import { type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
 
 export interface TimelineDraft {
@@ -42,7 +42,7 @@ export async function deriveTimelines(
   segments: readonly SegmentOutline[],
   signal: AbortSignal | undefined,
 ): Promise<TimelineDraft[]> {
-  const rows = new RowComparison(cluster, signal);
+  const rowComparison = new RowComparison(cluster, signal);
   const drafts: TimelineDraft[] = [];
   const histories = new Map<string | undefined, History>();
   const getOrCreateHistory = (etcdCluster: string | undefined): History => {
@@ -50,17 +50,25 @@ export async function deriveTimelines(
       histories.set(etcdCluster, { current: undefined, runs: [], waiting: [] });
     return histories.get(etcdCluster)!;
   };
-  const runs = linkConsecutiveSegments(segments);
-  const assignRunsBefore = async (timeMs: number, upcoming: readonly SnapshotSummary[]): Promise<void> => {
+  const runs = groupConsecutiveSegments(segments);
+  const assignSegmentRunsStartedBy = async (
+    timeMs: number,
+    laterSnapshots: readonly SnapshotSummary[],
+  ): Promise<void> => {
     while (runs.length > 0 && runs[0]![0]!.receivedMs <= timeMs) {
       const run = runs.shift()!;
-      await assignRunToTimeline(run, getOrCreateHistory(run[0]!.etcdCluster), upcoming, rows);
+      await assignSegmentRunToTimeline(
+        run,
+        getOrCreateHistory(run[0]!.etcdCluster),
+        laterSnapshots,
+        rowComparison,
+      );
     }
   };
   for (const [index, snapshot] of snapshots.entries()) {
-    if (runs.length > 0) await assignRunsBefore(Date.parse(snapshot.time), snapshots.slice(index));
+    if (runs.length > 0) await assignSegmentRunsStartedBy(Date.parse(snapshot.time), snapshots.slice(index));
     const clusterHistory = getOrCreateHistory(snapshot.etcd.clusterId);
-    let draft = await findTimeline(snapshot, clusterHistory, drafts, rows);
+    let draft = await findTimelineContinuedBySnapshot(snapshot, clusterHistory, drafts, rowComparison);
     if (draft === undefined)
       drafts.push(
         (draft = { etcdCluster: snapshot.etcd.clusterId, number: undefined, snapshots: [], segments: [] }),
@@ -70,15 +78,15 @@ export async function deriveTimelines(
     draft.number ??= snapshot.etcd.timeline;
     draft.snapshots.push(snapshot);
     for (const run of clusterHistory.waiting.splice(0))
-      if (!(await rows.isUndone(run, snapshot))) clusterHistory.runs.push(run);
+      if (!(await rowComparison.isUndone(run, snapshot))) clusterHistory.runs.push(run);
   }
-  await assignRunsBefore(Infinity, []);
+  await assignSegmentRunsStartedBy(Infinity, []);
   for (const history of histories.values()) endTimeline(history, Infinity);
   return drafts;
 }
 
 /** Links segments into runs, ordered by the time of their first segment. A retraction is a run of its own. */
-function linkConsecutiveSegments(segments: readonly SegmentOutline[]): Run[] {
+function groupConsecutiveSegments(segments: readonly SegmentOutline[]): Run[] {
   const runs: Run[] = [];
   const runsByEnd = new Map<string, Run>();
   for (const segment of segments) {
@@ -114,33 +122,33 @@ function linkConsecutiveSegments(segments: readonly SegmentOutline[]): Run[] {
  * Adds a run of consecutive segments to the current timeline. If the run may belong to a later snapshot, such as the first
  * one after a rollback, it goes to `history.waiting` instead.
  */
-async function assignRunToTimeline(
+async function assignSegmentRunToTimeline(
   run: Run,
   history: History,
-  upcoming: readonly SnapshotSummary[],
-  rows: RowComparison,
+  laterSnapshots: readonly SnapshotSummary[],
+  rowComparison: RowComparison,
 ): Promise<void> {
   const [firstSegment] = run as [SegmentOutline];
   const base = history.current?.snapshots.at(-1);
   if (base === undefined) return void history.waiting.push(run);
   if (firstSegment.missed !== undefined) return void history.runs.push(run);
-  const knownPieces = history.runs.flat();
-  const hasFallen = knownPieces.some(
+  const timelineSegments = history.runs.flat();
+  const hasRevisionDecreased = timelineSegments.some(
     ({ to, receivedMs }) =>
       to > firstSegment.to &&
       receivedMs < firstSegment.receivedMs - SKEW_MS &&
       firstSegment.writeTimes !== '',
   );
-  if (hasFallen || (await rows.startsFromDifferentRow(firstSegment, base))) {
+  if (hasRevisionDecreased || (await rowComparison.startsFromDifferentRow(firstSegment, base))) {
     endTimeline(history, firstSegment.receivedMs);
     return void history.waiting.push(run);
   }
-  const isResumed =
-    firstSegment.after <= base.revision || knownPieces.some(({ to }) => to === firstSegment.after);
-  const hasOwnBase = upcoming.some(
+  const continuesCurrentTimeline =
+    firstSegment.after <= base.revision || timelineSegments.some(({ to }) => to === firstSegment.after);
+  const hasLaterBaseSnapshot = laterSnapshots.some(
     ({ etcd, revision }) => etcd.clusterId === firstSegment.etcdCluster && revision >= firstSegment.after,
   );
-  (isResumed || !hasOwnBase ? history.runs : history.waiting).push(run);
+  (continuesCurrentTimeline || !hasLaterBaseSnapshot ? history.runs : history.waiting).push(run);
 }
 
 function endTimeline(history: History, timeMs: number): void {
@@ -150,11 +158,11 @@ function endTimeline(history: History, timeMs: number): void {
 }
 
 /** Returns the timeline that a snapshot continues, or undefined if it starts a new one. */
-async function findTimeline(
+async function findTimelineContinuedBySnapshot(
   snapshot: SnapshotSummary,
   { current, runs }: History,
   drafts: readonly TimelineDraft[],
-  rows: RowComparison,
+  rowComparison: RowComparison,
 ): Promise<TimelineDraft | undefined> {
   const { clusterId, timeline } = snapshot.etcd;
   // An imported file does not say which cluster wrote it.
@@ -168,9 +176,10 @@ async function findTimeline(
   }
   const previousSnapshot = current?.snapshots.at(-1);
   if (previousSnapshot === undefined || previousSnapshot.insteadOf !== snapshot.insteadOf) return undefined;
-  if (await rows.isRolledBack(previousSnapshot, snapshot)) return undefined;
+  if (await rowComparison.isRolledBack(previousSnapshot, snapshot)) return undefined;
   for (const run of runs)
-    if (run.at(-1)!.to > previousSnapshot.revision && (await rows.isUndone(run, snapshot))) return undefined;
+    if (run.at(-1)!.to > previousSnapshot.revision && (await rowComparison.isUndone(run, snapshot)))
+      return undefined;
   return current;
 }
 
@@ -189,9 +198,10 @@ class RowComparison {
     if (later.revision < earlier.revision) return true;
     const keptAllRows =
       later.parent === earlier.id && later.rows.total - later.rows.new === earlier.rows.total;
-    const checksums = keptAllRows ? undefined : await this.#read(later, earlier.revision);
+    const checksums = keptAllRows ? undefined : await this.#readChecksumsAtRevision(later, earlier.revision);
     const expectedCrc =
-      checksums && (earlier.lastRowCrc ?? (await this.#read(earlier, earlier.revision))?.crc);
+      checksums &&
+      (earlier.lastRowCrc ?? (await this.#readChecksumsAtRevision(earlier, earlier.revision))?.crc);
     return expectedCrc !== undefined && expectedCrc !== checksums?.crc;
   }
 
@@ -200,7 +210,7 @@ class RowComparison {
     const lastSegment = run.at(-1)!;
     if (lastSegment.missed !== undefined || lastSegment.receivedMs > Date.parse(snapshot.time)) return false;
     if (lastSegment.to > snapshot.revision) return true;
-    const checksums = await this.#read(snapshot, lastSegment.to);
+    const checksums = await this.#readChecksumsAtRevision(snapshot, lastSegment.to);
     if (checksums === undefined) return false;
     if (lastSegment.lastCrc !== undefined) return lastSegment.lastCrc !== checksums.crc;
     return (
@@ -215,11 +225,11 @@ class RowComparison {
     { after, before }: SegmentOutline,
     snapshot: SnapshotSummary,
   ): Promise<boolean> {
-    const checksums = before === undefined ? undefined : await this.#read(snapshot, after);
+    const checksums = before === undefined ? undefined : await this.#readChecksumsAtRevision(snapshot, after);
     return checksums !== undefined && checksums.crc !== before;
   }
 
-  async #read(
+  async #readChecksumsAtRevision(
     summary: SnapshotSummary,
     revision: number,
   ): Promise<(RowChecksums & { readonly epoch: number }) | undefined> {
@@ -227,7 +237,7 @@ class RowComparison {
       return undefined;
     const readChecksums = async () => {
       const { map, record } = await readSnapshot(this.#cluster, summary.id);
-      const checksums = await readRowChecksums(this.#cluster, map, revision);
+      const checksums = await readFirstRowChecksums(this.#cluster, map, revision);
       return checksums && { ...checksums, epoch: record.epoch };
     };
     return ignoreObjectError(readChecksums(), this.#signal);

@@ -139,7 +139,7 @@ export function digestIndexEntry(entry: IndexEntry): string {
 }
 
 /** @returns false if the content is too large for one index */
-export async function putHeaderIndex(
+export async function putHeaderIndexIfItFits(
   { store, ring, id: cluster }: Cluster,
   period: IndexPeriod,
   entries: readonly IndexEntry[],
@@ -172,7 +172,11 @@ export async function putHeaderIndex(
 }
 
 /** @throws `object.rotten`, `object.malformed`, `store.newer-format`, `seal.does-not-open`, `key.epoch` */
-export function openHeaderIndex({ ring, id: cluster }: Cluster, id: string, bytes: Uint8Array): HeaderIndex {
+export function decryptHeaderIndex(
+  { ring, id: cluster }: Cluster,
+  id: string,
+  bytes: Uint8Array,
+): HeaderIndex {
   const name = changeLogObjectName(cluster, id);
   const plaintext = decryptObject(ring, cluster, { magic: 'KLI', kind: 'index', id }, bytes, name);
   const reader = new ByteReader(plaintext, name);
@@ -203,10 +207,10 @@ function readHeaderIndex(
   signal: AbortSignal | undefined,
 ): Promise<HeaderIndex | undefined> {
   const name = changeLogObjectName(cluster.id, id);
-  const openIndex = (bytes: Buffer): HeaderIndex => openHeaderIndex(cluster, id, bytes);
+  const decryptIndex = (bytes: Buffer): HeaderIndex => decryptHeaderIndex(cluster, id, bytes);
   return readOnce(cluster.store, name, async () => {
     const index = await ignoreObjectError(
-      readObject({ storage: cluster.store.storage }, name, INDEX_BYTES, openIndex, signal),
+      readObject({ storage: cluster.store.storage }, name, INDEX_BYTES, decryptIndex, signal),
       signal,
     );
     return index && !arrivedAfterEpochEnd(cluster.ring, index.epoch, modified) ? index : undefined;
@@ -221,7 +225,7 @@ export function containsPeriod(outer: IndexPeriod, inner: IndexPeriod): boolean 
  * Leaves out each index that is superseded by an index of a longer period, or by a newer index of the same period. It
  * needs no key.
  */
-export function selectCurrentIndexes(listed: readonly ListedSegment[]): ListedSegment[] {
+export function withoutSupersededIndexes(listed: readonly ListedSegment[]): ListedSegment[] {
   const sortedIndexes = listed
     .map((index) => ({ index, ...parseIndexPeriod(index.id) }))
     .sort(
@@ -232,10 +236,10 @@ export function selectCurrentIndexes(listed: readonly ListedSegment[]): ListedSe
         b.index.size - a.index.size,
     );
   const currentIndexes: ListedSegment[] = [];
-  let reachedMs = -Infinity;
+  let coveredUntilMs = -Infinity;
   for (const { index, untilMs } of sortedIndexes) {
-    if (untilMs > reachedMs) currentIndexes.push(index);
-    reachedMs = Math.max(reachedMs, untilMs);
+    if (untilMs > coveredUntilMs) currentIndexes.push(index);
+    coveredUntilMs = Math.max(coveredUntilMs, untilMs);
   }
   return currentIndexes;
 }
@@ -248,7 +252,7 @@ export async function readCurrentIndexes(
 ): Promise<HeaderIndex[]> {
   const indexes = new Map<ListedSegment, HeaderIndex | undefined>();
   for (;;) {
-    const currentIndexes = selectCurrentIndexes(
+    const currentIndexes = withoutSupersededIndexes(
       listed.filter((each) => !indexes.has(each) || indexes.get(each) !== undefined),
     );
     const unreadIndexes = currentIndexes.filter((each) => !indexes.has(each));

@@ -3,7 +3,7 @@ import { Semaphore } from '@etcd-kloset/timing';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { isRetractionId } from '../format/change-log-names.ts';
-import { changeLogObjectName, isJoinedId, parseIdTime } from '../format/object-names.ts';
+import { changeLogObjectName, isMergedObjectId, parseIdTime } from '../format/object-names.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { readOnce } from '../store/read-memo.ts';
 import { digestIndexEntry, decodeIndexEntry, type HeaderIndex, toIndexEntry } from './header-index.ts';
@@ -23,14 +23,14 @@ export function createHeaderReader(
   directIds: ReadonlySet<string> = new Set(),
 ): ReadHeaders {
   const { store, ring } = cluster;
-  const requests = new Semaphore(HEADER_READS_AT_ONCE);
+  const readSemaphore = new Semaphore(HEADER_READS_AT_ONCE);
   return (object) => {
     const { id, size, modified } = object;
     const name = changeLogObjectName(cluster.id, id);
     const key = `${name} ${size} ${+modified}`;
     const readDirectly = (): Promise<ObjectHeaders> =>
       readOnce(store, `headers ${key}`, async () => {
-        const release = await requests.acquire();
+        const release = await readSemaphore.acquire();
         return readObjectHeaders(cluster, object, signal).finally(release);
       });
     const index =
@@ -38,18 +38,22 @@ export function createHeaderReader(
         ? undefined
         : indexes.find(({ objects }) => objects.get(id)?.size === size);
     const entry = index?.objects.get(id);
-    if (entry === undefined || (isJoinedId(id) && arrivedAfterEpochEnd(ring, entry.epoch, modified, 0)))
+    if (entry === undefined || (isMergedObjectId(id) && arrivedAfterEpochEnd(ring, entry.epoch, modified, 0)))
       return readDirectly();
     return readOnce(store, `indexed ${key}`, () => {
-      const claimedHeaders = { object, epoch: entry.epoch, headers: decodeIndexEntry(index!, entry, object) };
-      const isTrue = async (): Promise<boolean> => {
+      const headersFromIndex = {
+        object,
+        epoch: entry.epoch,
+        headers: decodeIndexEntry(index!, entry, object),
+      };
+      const indexEntryMatchesObject = async (): Promise<boolean> => {
         const result = await ignoreObjectError(readDirectly(), signal);
         return (
-          result !== undefined && digestWithoutActivity(result) === digestWithoutActivity(claimedHeaders)
+          result !== undefined && digestWithoutActivity(result) === digestWithoutActivity(headersFromIndex)
         );
       };
-      store.memo?.claims.set(name, { timeMs: +parseIdTime(id), isTrue });
-      return Promise.resolve(claimedHeaders);
+      store.memo?.claims.set(name, { timeMs: +parseIdTime(id), isTrue: indexEntryMatchesObject });
+      return Promise.resolve(headersFromIndex);
     });
   };
 }

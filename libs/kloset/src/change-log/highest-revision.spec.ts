@@ -1,4 +1,4 @@
-import { newTimestampedId, snapshotName } from '../format/object-names.ts';
+import { newTimestampedId, snapshotRecordName } from '../format/object-names.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
@@ -24,7 +24,7 @@ async function putSnapshot(revision: number, clusterId = 'a1'): Promise<string> 
   const summary = sampleSummary({ id, revision, etcd: { ...sampleSummary().etcd, clusterId } });
   const map = { rowChunks: [], tables: [], bucketChunks: [] };
   await test.storage.put(
-    snapshotName(cluster.id, id),
+    snapshotRecordName(cluster.id, id),
     encryptRecord(test.ring, cluster.id, summary, map, []),
   );
   return id;
@@ -59,7 +59,9 @@ describe('the highest stored revision', () => {
 
   it('skips corrupt records, implausible revisions and the excluded etcd cluster', async () => {
     await putSnapshot(20);
-    await test.storage.put(snapshotName(cluster.id, newTimestampedId(nextTime())), [Buffer.from('corrupt')]);
+    await test.storage.put(snapshotRecordName(cluster.id, newTimestampedId(nextTime())), [
+      Buffer.from('corrupt'),
+    ]);
     await putSnapshot(Number.MAX_SAFE_INTEGER);
     await putSnapshot(800, 'b2');
     await addSegment(801, 'b2');

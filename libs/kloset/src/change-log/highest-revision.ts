@@ -30,7 +30,7 @@ export async function findHighestRevision(
   { exceptEtcdCluster, signal }: HighestRevisionOptions = {},
 ): Promise<number> {
   let highestRevision = 0;
-  const recordRevision = (revision: number, etcdCluster: string | undefined): void => {
+  const updateHighestRevision = (revision: number, etcdCluster: string | undefined): void => {
     const isIgnored = exceptEtcdCluster !== undefined && etcdCluster === exceptEtcdCluster;
     if (!isIgnored && revision <= HIGHEST_PLAUSIBLE) highestRevision = Math.max(highestRevision, revision);
   };
@@ -39,10 +39,10 @@ export async function findHighestRevision(
     forEachConcurrently(listing.snapshots, { atOnce: READS_AT_ONCE }, async (id) => {
       signal?.throwIfAborted();
       const result = await ignoreObjectError(read(id), signal);
-      if (result !== undefined) recordRevision(result.summary.revision, result.summary.etcd.clusterId);
+      if (result !== undefined) updateHighestRevision(result.summary.revision, result.summary.etcd.clusterId);
     }),
   );
   for await (const headers of readSegmentHeadersByHour(cluster, new Date(1), signal))
-    for (const { to, etcdCluster } of headers) recordRevision(to, etcdCluster);
+    for (const { to, etcdCluster } of headers) updateHighestRevision(to, etcdCluster);
   return highestRevision;
 }

@@ -17,7 +17,7 @@ export function isSegment(piece: HistoryPiece): piece is SegmentOutline {
  * Whether the segment records what a follower observed in etcd. Other segments only declare revisions retracted
  * (`missed`) or lost (`lost`).
  */
-export function isObservation({ missed, lost }: Pick<SegmentOutline, 'missed' | 'lost'>): boolean {
+export function recordsEtcdHistory({ missed, lost }: Pick<SegmentOutline, 'missed' | 'lost'>): boolean {
   return missed === undefined && lost === undefined;
 }
 
@@ -39,11 +39,11 @@ export function getObservationTimeMs(piece: HistoryPiece): number {
  * A time by which etcd had certainly reached the last revision of a snapshot or segment. A follower that was catching
  * up saw that revision after its `seenAt`.
  */
-export function writtenByMs(piece: HistoryPiece): number {
+export function getWriteTimeUpperBoundMs(piece: HistoryPiece): number {
   return isSegment(piece) && piece.upToDateAt === undefined ? piece.receivedMs : getObservationTimeMs(piece);
 }
 
-export function compareByObservation(a: HistoryPiece, b: HistoryPiece): number {
+export function compareByObservationTime(a: HistoryPiece, b: HistoryPiece): number {
   return getObservationTimeMs(a) - getObservationTimeMs(b) || getLastRevision(a) - getLastRevision(b);
 }
 

@@ -2,14 +2,14 @@ import { hash } from 'node:crypto';
 import * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
 import { ByteReader } from '../format/byte-reader-writer.ts';
-import { changeLogObjectName, buildJoinedId } from '../format/object-names.ts';
+import { changeLogObjectName, buildMergedObjectId } from '../format/object-names.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { verifySignature, SIGNATURE_BYTES, signInContext } from '../crypto/signature.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES } from '../objects/header.ts';
-import { compressWithSize, decompressWithSize } from '../objects/metadata-object.ts';
+import { compressWithSizePrefix, decompressWithSizePrefix } from '../objects/metadata-object.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 
@@ -60,20 +60,20 @@ interface Placed extends JoinedSegment {
  * Builds a merged object from segments.
  *
  * @param segments all from the same hour, sorted by id
- * @param insteadOf the id of a corrupt merged object that this one replaces
+ * @param replacedObjectId the id of a corrupt merged object that this one replaces
  * @throws `key.needs-keeper`
  */
 export function joinSegments(
   { ring, id: cluster }: Pick<Cluster, 'ring' | 'id'>,
   segments: readonly (JoinedSegment & { readonly chunk: Uint8Array })[],
-  insteadOf = '',
+  replacedObjectId = '',
 ): { readonly id: string; readonly parts: readonly Uint8Array[] } {
   const ids = segments.map(({ id }) => id);
   // Concurrent prunes give the same segments the same name. The epoch is included, so that an object written
   // with a revoked key does not occupy the name.
-  const id = buildJoinedId(
+  const id = buildMergedObjectId(
     ids.at(-1)!,
-    hash('sha256', [insteadOf, ring.epoch, ...ids].join(), 'hex').slice(0, 8),
+    hash('sha256', [replacedObjectId, ring.epoch, ...ids].join(), 'hex').slice(0, 8),
   );
   const entries = segments.map(({ id, arrived, epoch, head, chunk }) => ({
     id,
@@ -82,12 +82,12 @@ export function joinSegments(
     head: head.length,
     chunk: chunk.length,
   }));
-  const directory = compressWithSize([Buffer.from(JSON.stringify({ format: 1, stretches: entries }))]);
-  const heads = Buffer.concat(segments.map(({ head }) => head));
+  const directory = compressWithSizePrefix([Buffer.from(JSON.stringify({ format: 1, stretches: entries }))]);
+  const encryptedHeaders = Buffer.concat(segments.map(({ head }) => head));
   const sizes = Buffer.alloc(8);
   sizes.writeUInt32LE(directory.length);
-  sizes.writeUInt32LE(heads.length, 4);
-  const signedBytes = Buffer.concat([encodeHeader('KLJ', ring.epoch), sizes, directory, heads]);
+  sizes.writeUInt32LE(encryptedHeaders.length, 4);
+  const signedBytes = Buffer.concat([encodeHeader('KLJ', ring.epoch), sizes, directory, encryptedHeaders]);
   const signature = signInContext(
     ring.keeperKey(ring.epoch),
     buildSignatureContext(ring, cluster, id, ring.epoch),
@@ -103,23 +103,30 @@ export function joinSegments(
  * Lists the segments of a merged object without a key. The signature is not checked, so the result must not
  * be trusted.
  *
- * @param beginning the object's first bytes, including all headers
+ * @param firstBytes the object's first bytes, including all headers
  * @throws `object.malformed`, `store.newer-format`
  */
-export function listJoinedSegments(beginning: Uint8Array, name: string): readonly Placed[] {
-  decodeHeader('KLJ', beginning, name);
-  const reader = new ByteReader(beginning.subarray(HEADER_BYTES), name);
+export function listJoinedSegments(firstBytes: Uint8Array, name: string): readonly Placed[] {
+  decodeHeader('KLJ', firstBytes, name);
+  const reader = new ByteReader(firstBytes.subarray(HEADER_BYTES), name);
   const [directoryBytes, headsBytes] = [reader.u32(), reader.u32()];
-  const directory = decompressWithSize(reader.raw(directoryBytes), name);
-  const heads = new ByteReader(reader.raw(headsBytes), name);
+  const directory = decompressWithSizePrefix(reader.raw(directoryBytes), name);
+  const encryptedHeaders = new ByteReader(reader.raw(headsBytes), name);
   let offset = HEADER_BYTES + reader.position + SIGNATURE_BYTES;
   const entries = parseJsonWithSchema(schema, directory, name).stretches;
   const segments = entries.map(({ id, arrived, epoch, head, chunk: size }): Placed => {
-    const placedSegment = { id, arrived: new Date(arrived), epoch, head: heads.raw(head), offset, size };
+    const placedSegment = {
+      id,
+      arrived: new Date(arrived),
+      epoch,
+      head: encryptedHeaders.raw(head),
+      offset,
+      size,
+    };
     offset += size;
     return placedSegment;
   });
-  heads.requireEnd();
+  encryptedHeaders.requireEnd();
   return segments;
 }
 
@@ -131,17 +138,17 @@ export function listJoinedSegments(beginning: Uint8Array, name: string): readonl
 export function verifyAndListJoinedSegments(
   { ring, id: cluster }: Pick<Cluster, 'ring' | 'id'>,
   id: string,
-  beginning: Uint8Array,
+  firstBytes: Uint8Array,
 ): { readonly epoch: number; readonly segments: readonly Placed[] } {
   const name = changeLogObjectName(cluster, id);
-  const segments = listJoinedSegments(beginning, name);
-  const epoch = decodeHeader('KLJ', beginning, name);
-  const end = findHeadersEnd(beginning, name);
+  const segments = listJoinedSegments(firstBytes, name);
+  const epoch = decodeHeader('KLJ', firstBytes, name);
+  const end = findHeadersEnd(firstBytes, name);
   verifySignature(
     ring.keeperPublicKey(epoch),
     buildSignatureContext(ring, cluster, id, epoch),
-    beginning.subarray(0, end - SIGNATURE_BYTES),
-    beginning.subarray(end - SIGNATURE_BYTES, end),
+    firstBytes.subarray(0, end - SIGNATURE_BYTES),
+    firstBytes.subarray(end - SIGNATURE_BYTES, end),
   );
   return { epoch, segments };
 }
@@ -155,9 +162,9 @@ export function verifyAndListJoinedSegments(
 export function verifyAndListSegmentsUnlessRevoked(
   cluster: Pick<Cluster, 'ring' | 'id'>,
   { id, modified }: { readonly id: string; readonly modified: Date },
-  beginning: Uint8Array,
+  firstBytes: Uint8Array,
 ): readonly Placed[] {
-  const { epoch, segments } = verifyAndListJoinedSegments(cluster, id, beginning);
+  const { epoch, segments } = verifyAndListJoinedSegments(cluster, id, firstBytes);
   if (!arrivedAfterEpochEnd(cluster.ring, epoch, modified, 0)) return segments;
   const object = changeLogObjectName(cluster.id, id);
   throw new KlosetStoreError(
@@ -175,9 +182,9 @@ export function verifyAndListSegmentsUnlessRevoked(
  * Returns the offset at which the headers and the signature of a merged object end. @throws
  * `object.malformed`, `store.newer-format`
  */
-export function findHeadersEnd(beginning: Uint8Array, name: string): number {
-  decodeHeader('KLJ', beginning, name);
-  const reader = new ByteReader(beginning.subarray(HEADER_BYTES), name);
+export function findHeadersEnd(firstBytes: Uint8Array, name: string): number {
+  decodeHeader('KLJ', firstBytes, name);
+  const reader = new ByteReader(firstBytes.subarray(HEADER_BYTES), name);
   return HEADER_BYTES + 8 + reader.u32() + reader.u32() + SIGNATURE_BYTES;
 }
 

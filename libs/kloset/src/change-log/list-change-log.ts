@@ -4,10 +4,10 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import {
   BEFORE_ORDINARY_IDS,
-  batchOfId,
+  parseBatchFromRecentId,
   batchPrefix,
   createRollUpLookup,
-  fitsSeries,
+  isWithinSeriesPeriod,
   INDEX_FOLDER,
   MAX_BATCHES,
   RECENT_FOLDER,
@@ -16,7 +16,7 @@ import {
 } from '../format/change-log-names.ts';
 import {
   changeLogObjectName,
-  getIdHour,
+  getIdHourPrefix,
   newTimestampedId,
   parseObjectName,
   getSegmentId,
@@ -60,7 +60,7 @@ async function listFolder(
 }
 
 /** Returns a text that sorts directly before all ids of a time. */
-function buildIdBoundary(timeMs: number): string {
+function buildIdLowerBound(timeMs: number): string {
   return timeMs <= 0 ? BEFORE_ORDINARY_IDS : timestampPrefix(newTimestampedId(new Date(timeMs)));
 }
 
@@ -76,7 +76,7 @@ export function listHeaderIndexes(
   signal?: AbortSignal,
 ): Promise<ListedSegment[]> {
   return listFolder(cluster, INDEX_FOLDER, {
-    after: INDEX_FOLDER + buildIdBoundary(Math.max(1, sinceMs + 1)),
+    after: INDEX_FOLDER + buildIdLowerBound(Math.max(1, sinceMs + 1)),
     signal,
   });
 }
@@ -87,7 +87,7 @@ export function listObjectsOfHour(
   id: string,
   signal: AbortSignal | undefined,
 ): Promise<ListedSegment[]> {
-  return listFolder(cluster, '', { after: getIdHour(id), before: `${getIdHour(id)}~`, signal });
+  return listFolder(cluster, '', { after: getIdHourPrefix(id), before: `${getIdHourPrefix(id)}~`, signal });
 }
 
 /**
@@ -108,15 +108,17 @@ export async function listChangeLog(
   signal: AbortSignal | undefined,
 ): Promise<{ readonly objects: readonly ListedSegment[]; readonly series: readonly string[] }> {
   // The recent segments are listed last. A roll-up that is written in between then hides nothing.
-  const ordinaryObjects = await listOrdinaryObjects(cluster, sinceMs - SERIES_MS, signal);
-  const series = (await listSeries(cluster, signal)).filter(
+  const ordinaryObjects = await listSegmentAndMergedObjects(cluster, sinceMs - SERIES_MS, signal);
+  const series = (await listRecentSegmentSeries(cluster, signal)).filter(
     (each) => +parseIdTime(each) + SERIES_MS > sinceMs,
   );
   const recentSegments =
-    series.length === 0 ? [] : await listUncoveredSegments(cluster, series, ordinaryObjects, signal);
+    series.length === 0
+      ? []
+      : await listRecentSegmentsWithoutRollUp(cluster, series, ordinaryObjects, signal);
   const { memo } = cluster.store;
   if (memo !== undefined) memo.hasSeenRecentSegments ||= series.length > 0;
-  const boundary = buildIdBoundary(sinceMs);
+  const boundary = buildIdLowerBound(sinceMs);
   return {
     objects: sortBySegmentId(
       [...ordinaryObjects, ...recentSegments].filter(({ id }) => getSegmentId(id) > boundary),
@@ -139,13 +141,13 @@ interface EarlierListing {
  * A week has thousands of objects, so a store handle with a memo reuses its earlier listing, and lists only the newest
  * objects and any older ones that it lacks. The result may include objects from before `sinceMs`.
  */
-async function listOrdinaryObjects(
+async function listSegmentAndMergedObjects(
   cluster: Place,
   sinceMs: number,
   signal: AbortSignal | undefined,
 ): Promise<readonly ListedSegment[]> {
   const memo = cluster.store.memo?.listings;
-  const [key, afterId, listedAtMs] = [cluster.id, buildIdBoundary(sinceMs), Date.now()];
+  const [key, afterId, listedAtMs] = [cluster.id, buildIdLowerBound(sinceMs), Date.now()];
   const earlierListing = memo?.get(key) as EarlierListing | undefined;
   if (earlierListing === undefined) {
     const objects = await listFolder(cluster, '', { after: afterId, signal });
@@ -154,11 +156,11 @@ async function listOrdinaryObjects(
   }
   // This host's clock may be ahead of the follower's.
   const newestObject = earlierListing.objects.at(-1);
-  const settledMs =
+  const relistSinceMs =
     newestObject === undefined
       ? 0
       : Math.min(earlierListing.listedAtMs, +parseIdTime(newestObject.id)) - RELISTED_MS;
-  const relistBoundary = [earlierListing.after, buildIdBoundary(settledMs)].sort()[1]!;
+  const relistBoundary = [earlierListing.after, buildIdLowerBound(relistSinceMs)].sort()[1]!;
   const [olderObjects, newerObjects] = await Promise.all([
     afterId < earlierListing.after
       ? listFolder(cluster, '', { after: afterId, before: earlierListing.after, signal })
@@ -179,7 +181,10 @@ async function listOrdinaryObjects(
 }
 
 /** Returns the ids of all series. A series is a folder of recent segments from one follower, and may be empty. */
-export async function listSeries({ store, id }: Place, signal: AbortSignal | undefined): Promise<string[]> {
+export async function listRecentSegmentSeries(
+  { store, id }: Place,
+  signal: AbortSignal | undefined,
+): Promise<string[]> {
   const folders = await store.storage.folders(changeLogObjectName(id, RECENT_FOLDER), { signal });
   return folders.filter((name) => /^\d{8}t\d{9}z-[0-9a-f]{8}$/.test(name));
 }
@@ -189,14 +194,14 @@ export async function listSeries({ store, id }: Place, signal: AbortSignal | und
  *
  * @param ordinaryObjects the objects from the time of the first series on
  */
-async function listUncoveredSegments(
+async function listRecentSegmentsWithoutRollUp(
   cluster: Place,
-  all: readonly string[],
+  seriesIds: readonly string[],
   ordinaryObjects: readonly ListedSegment[],
   signal: AbortSignal | undefined,
 ): Promise<ListedSegment[]> {
   const findRollUp = createRollUpLookup(ordinaryObjects);
-  const listOneSeries = async (series: string): Promise<ListedSegment[]> => {
+  const listSeriesSegmentsWithoutRollUp = async (series: string): Promise<ListedSegment[]> => {
     let number = 0;
     while (number < MAX_BATCHES - 1 && findRollUp({ series, number })?.isLast === false) number++;
     if (findRollUp({ series, number })?.isLast === true) return [];
@@ -204,9 +209,9 @@ async function listUncoveredSegments(
       after: batchPrefix({ series, number }),
       signal,
     });
-    return listedObjects.filter(({ id }) => findRollUp(batchOfId(id)) === undefined);
+    return listedObjects.filter(({ id }) => findRollUp(parseBatchFromRecentId(id)) === undefined);
   };
-  return (await mapConcurrently(all, SERIES_AT_ONCE, listOneSeries)).flat();
+  return (await mapConcurrently(seriesIds, SERIES_AT_ONCE, listSeriesSegmentsWithoutRollUp)).flat();
 }
 
 /** Finds the object of a recent segment by the segment's id. */
@@ -215,8 +220,8 @@ export async function findRecentSegment(
   id: string,
   signal: AbortSignal | undefined,
 ): Promise<ListedSegment | undefined> {
-  for (const series of await listSeries(cluster, signal)) {
-    if (!fitsSeries(series, parseIdTime(id))) continue;
+  for (const series of await listRecentSegmentSeries(cluster, signal)) {
+    if (!isWithinSeriesPeriod(series, parseIdTime(id))) continue;
     const listedObjects = await listFolder(cluster, seriesPrefix(series), { signal });
     const match = listedObjects.find((each) => getSegmentId(each.id) === id);
     if (match !== undefined) return match;
@@ -230,19 +235,21 @@ export async function findRecentSegment(
  *
  * @param listedSeries the series ids, if the caller has already listed them. This saves a request.
  */
-export async function listSegmentsBehindRollUps(
+export async function listSegmentsReplacedByRollUps(
   cluster: Place,
   rollUps: readonly { readonly id: string }[],
   signal: AbortSignal | undefined,
   listedSeries?: readonly string[],
 ): Promise<ListedSegment[]> {
   if (rollUps.length === 0) return [];
-  const allSeries = listedSeries ?? (await listSeries(cluster, signal));
+  const allSeries = listedSeries ?? (await listRecentSegmentSeries(cluster, signal));
   const findRollUp = createRollUpLookup(rollUps);
-  const mayHaveOne = (series: string): boolean =>
-    rollUps.some(({ id }) => fitsSeries(series, parseIdTime(id)));
-  const listings = await mapConcurrently(allSeries.filter(mayHaveOne), SERIES_AT_ONCE, (series) =>
-    listFolder(cluster, seriesPrefix(series), { signal }),
+  const mayHaveRolledUpSegments = (series: string): boolean =>
+    rollUps.some(({ id }) => isWithinSeriesPeriod(series, parseIdTime(id)));
+  const listings = await mapConcurrently(
+    allSeries.filter(mayHaveRolledUpSegments),
+    SERIES_AT_ONCE,
+    (series) => listFolder(cluster, seriesPrefix(series), { signal }),
   );
-  return listings.flat().filter(({ id }) => findRollUp(batchOfId(id)) !== undefined);
+  return listings.flat().filter(({ id }) => findRollUp(parseBatchFromRecentId(id)) !== undefined);
 }

@@ -78,24 +78,23 @@ type Segment = Pick<SegmentDescription, 'etcdCluster' | 'timeline' | 'after' | '
 type Snapshot = Pick<SnapshotSummary, 'time' | 'rows'>;
 
 /** Returns the activity counts of segments. Two followers may store the same revisions, and those are counted once. */
-export function collectActivity(segments: readonly Segment[]): SegmentActivity[] {
+export function collectActivityCounts(segments: readonly Segment[]): SegmentActivity[] {
   const reachedRevisionByHistory = new Map<string, number>();
   return segments
     .toSorted((a, b) => a.after - b.after || b.to - a.to)
     .flatMap(({ etcdCluster, timeline, after, to, activity, readActivity }) => {
-      const history = `${etcdCluster} ${timeline}`;
-      const coveredRevision = reachedRevisionByHistory.get(history) ?? after;
+      const timelineKey = `${etcdCluster} ${timeline}`;
+      const coveredRevision = reachedRevisionByHistory.get(timelineKey) ?? after;
       // A partial overlap is counted in full, because the counts cannot be split by revision.
       if (to <= coveredRevision) return [];
-      reachedRevisionByHistory.set(history, to);
+      reachedRevisionByHistory.set(timelineKey, to);
       return activity ?? readActivity?.() ?? [];
     });
 }
 
 /**
  * @param snapshots oldest first. The row count of the last snapshot before a deletion is used as the cluster's size.
- *   Without a snapshot,
- *   only `minKeys` applies.
+ *   Without a snapshot, only `minKeys` applies.
  * @returns oldest first
  */
 export function findMassDeletions(
@@ -103,16 +102,20 @@ export function findMassDeletions(
   snapshots: readonly Snapshot[],
   { minKeys, minPercent, ignoreNamespaces }: Omit<MassDeletionPolicy, 'hold'>,
 ): MassDeletion[] {
-  const activity = collectActivity(segments).map((entry) => withoutNamespaces(entry, ignoreNamespaces));
+  const activity = collectActivityCounts(segments).map((entry) =>
+    withoutIgnoredNamespaces(entry, ignoreNamespaces),
+  );
   const activityByMinute = Map.groupBy(activity, ({ minute }) => minute);
   const namespaceDeletions = findNamespaceDeletions(activityByMinute);
   const listNamespaceDeletions = (from: number, to: number) =>
     namespaceDeletions.filter(({ first }) => first >= from && first <= to);
   const minutes = [...activityByMinute.keys()].sort((a, b) => a - b);
-  const counts = new Map(minutes.map((minute) => [minute, countDeleted(activityByMinute.get(minute)!)]));
-  const countDeletionsInMinute = (minute: number): number => counts.get(minute) ?? 0;
+  const deletionCountByMinute = new Map(
+    minutes.map((minute) => [minute, countNonRoutineDeletions(activityByMinute.get(minute)!)]),
+  );
+  const countDeletionsInMinute = (minute: number): number => deletionCountByMinute.get(minute) ?? 0;
   /** The first and last minute of a deletion that reaches the thresholds in this minute. */
-  const findSurge = (minute: number, earliest: number): [number, number] | undefined => {
+  const findDeletionSurgePeriod = (minute: number, earliest: number): [number, number] | undefined => {
     if (countDeletionsInMinute(minute) === 0) return undefined;
     const start = Math.max(minute - WINDOW_MINUTES + 1, earliest);
     const usualDeletions = computeMedian(
@@ -120,17 +123,21 @@ export function findMassDeletions(
     );
     const countExcessDeletions = (each: number): number =>
       Math.max(0, countDeletionsInMinute(each) - 2 * usualDeletions);
-    const total = inclusiveRange(start, minute).reduce((sum, each) => sum + countExcessDeletions(each), 0);
-    if (total < minKeys) return undefined;
+    const totalExcessDeletions = inclusiveRange(start, minute).reduce(
+      (sum, each) => sum + countExcessDeletions(each),
+      0,
+    );
+    if (totalExcessDeletions < minKeys) return undefined;
     const snapshotBefore =
       snapshots.findLast(({ time }) => Date.parse(time) < (minute + 1) * MINUTE_MS) ?? snapshots[0];
-    if (100 * total < minPercent * (snapshotBefore?.rows.total ?? 0)) return undefined;
+    if (100 * totalExcessDeletions < minPercent * (snapshotBefore?.rows.total ?? 0)) return undefined;
     // An unrelated deletion earlier in the window must not move the restore point back by minutes.
-    const isSubstantial = (each: number): boolean => 10 * countExcessDeletions(each) >= total;
-    let firstMinute = inclusiveRange(start, minute).find(isSubstantial)!;
+    const hasTenthOfExcessDeletions = (each: number): boolean =>
+      10 * countExcessDeletions(each) >= totalExcessDeletions;
+    let firstMinute = inclusiveRange(start, minute).find(hasTenthOfExcessDeletions)!;
     if (firstMinute > start && countExcessDeletions(firstMinute - 1) > 0) firstMinute--;
     let lastMinute = minute;
-    while (isSubstantial(lastMinute + 1)) lastMinute++;
+    while (hasTenthOfExcessDeletions(lastMinute + 1)) lastMinute++;
     if (countExcessDeletions(lastMinute + 1) > 0) lastMinute++;
     return [firstMinute, lastMinute];
   };
@@ -139,7 +146,7 @@ export function findMassDeletions(
   for (const minute of minutes) {
     if (minute < earliestMinute) continue;
     const period =
-      findSurge(minute, earliestMinute) ??
+      findDeletionSurgePeriod(minute, earliestMinute) ??
       (listNamespaceDeletions(minute, minute).length > 0 ? ([minute, minute] as const) : undefined);
     if (period === undefined) continue;
     const [firstMinute] = period;
@@ -159,7 +166,10 @@ export function findMassDeletions(
   return massDeletions;
 }
 
-function withoutNamespaces(entry: SegmentActivity, patterns: readonly string[] | undefined): SegmentActivity {
+function withoutIgnoredNamespaces(
+  entry: SegmentActivity,
+  patterns: readonly string[] | undefined,
+): SegmentActivity {
   const isCounted = (name: string): boolean => !isIgnoredNamespace(name, patterns);
   const ignoredNamespaces = entry.namespaces?.filter(([name]) => !isCounted(name)) ?? [];
   return {
@@ -170,16 +180,16 @@ function withoutNamespaces(entry: SegmentActivity, patterns: readonly string[] |
   };
 }
 
-function countDeleted(entries: readonly SegmentActivity[]): number {
+function countNonRoutineDeletions(entries: readonly SegmentActivity[]): number {
   return entries.reduce((sum, { kind, deleted }) => sum + (isRoutinelyDeletedKind(kind) ? 0 : deleted), 0);
 }
 
-/** @param markedFrom the first minute in which an update may have begun the deletion */
+/** @param earliestUpdateMinute the first minute in which an update may have begun the deletion */
 function summarizeMassDeletion(
   byMinute: ReadonlyMap<number, readonly SegmentActivity[]>,
   first: number,
   last: number,
-  markedFrom: number,
+  earliestUpdateMinute: number,
 ): MassDeletion {
   const listEntriesSince = (from: number) =>
     inclusiveRange(from, last).flatMap((minute) => byMinute.get(minute) ?? []);
@@ -188,7 +198,7 @@ function summarizeMassDeletion(
   );
   const revisions = [
     ...deletions.map(({ firstDeletion }) => firstDeletion),
-    ...listEntriesSince(markedFrom).map(({ firstUpdate }) => firstUpdate),
+    ...listEntriesSince(earliestUpdateMinute).map(({ firstUpdate }) => firstUpdate),
   ].filter((revision) => revision !== undefined);
   const deletionsByKind = Map.groupBy(deletions, ({ kind }) => kind || 'other keys');
   const countsByNamespace = new Map<string, number>();
@@ -198,9 +208,9 @@ function summarizeMassDeletion(
   return {
     since: new Date(first * MINUTE_MS),
     until: new Date((last + 1) * MINUTE_MS),
-    deleted: countDeleted(deletions),
+    deleted: countNonRoutineDeletions(deletions),
     kinds: Object.fromEntries(
-      Array.from(deletionsByKind, ([kind, entries]) => [kind, countDeleted(entries)]),
+      Array.from(deletionsByKind, ([kind, entries]) => [kind, countNonRoutineDeletions(entries)]),
     ),
     namespaces: namespaces.length === 0 ? undefined : namespaces.slice(0, MAX_NAMESPACES),
     revisionBefore: Math.max(

@@ -36,26 +36,27 @@ export function findNamespaceDeletions(
 ): NamespaceDeletion[] {
   const namespaceDeletions: NamespaceDeletion[] = [];
   const unfinishedDeletions = new Map<string, NamespaceDeletion>();
-  const listNames = (entries: readonly SegmentActivity[] = []): string[] =>
+  const listNamespacesWithDeletions = (entries: readonly SegmentActivity[] = []): string[] =>
     entries.flatMap(({ namespaces = [] }) => namespaces.map(([name]) => name));
-  const beginDeletion = (name: string, first: number): void => {
+  const recordDeletionStart = (name: string, first: number): void => {
     if (unfinishedDeletions.has(name)) return;
     namespaceDeletions.push({ name, first, last: first });
     unfinishedDeletions.set(name, namespaceDeletions.at(-1)!);
   };
   for (const [minute, entries] of [...byMinute].sort(([a], [b]) => a - b)) {
-    for (const name of entries.flatMap(({ terminating = [] }) => terminating)) beginDeletion(name, minute);
-    const removedNames = listNames(entries.filter(({ kind }) => kind === 'namespaces'));
+    for (const name of entries.flatMap(({ terminating = [] }) => terminating))
+      recordDeletionStart(name, minute);
+    const removedNames = listNamespacesWithDeletions(entries.filter(({ kind }) => kind === 'namespaces'));
     for (const name of removedNames) {
       let firstMinute = minute;
       while (
         minute - firstMinute < MAX_PAUSE_MINUTES &&
-        listNames(byMinute.get(firstMinute - 1)).includes(name)
+        listNamespacesWithDeletions(byMinute.get(firstMinute - 1)).includes(name)
       )
         firstMinute--;
-      beginDeletion(name, firstMinute);
+      recordDeletionStart(name, firstMinute);
     }
-    for (const name of listNames(entries)) {
+    for (const name of listNamespacesWithDeletions(entries)) {
       const deletion = unfinishedDeletions.get(name);
       if (deletion !== undefined && minute - deletion.last <= MAX_PAUSE_MINUTES) deletion.last = minute;
     }

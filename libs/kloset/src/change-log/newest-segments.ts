@@ -1,7 +1,7 @@
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
-import { isObservation } from './history-evidence.ts';
-import { outlineSegment, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
+import { recordsEtcdHistory } from './history-evidence.ts';
+import { toSegmentOutline, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
 import { readHeadersOfObject } from './object-headers.ts';
 import { listSegmentObjects } from './list-change-log.ts';
 
@@ -35,5 +35,5 @@ export async function readNewestSegments(
       async (object) => (await ignoreObjectError(readHeadersOfObject(cluster, object, signal), signal)) ?? [],
     ),
   );
-  return headers.flat().filter(isObservation).map(outlineSegment);
+  return headers.flat().filter(recordsEtcdHistory).map(toSegmentOutline);
 }

@@ -1,8 +1,8 @@
 /* Reads the segment headers of one object of the change log. */
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { TRAILER_BYTES, verifyChecksumTrailer } from '../crypto/digests.ts';
+import { TRAILER_BYTES, verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { changeLogObjectName, isJoinedId, segmentHeadersCacheName } from '../format/object-names.ts';
+import { changeLogObjectName, isMergedObjectId, segmentHeadersCacheName } from '../format/object-names.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { decodeHeader } from '../objects/header.ts';
 import { readObject } from '../store/read-object.ts';
@@ -32,14 +32,18 @@ export function arrivedBeforeRevocation(
  * @param bytes the object's first bytes, including all headers
  * @throws the errors of `readHeadersOfObject`, except `key.ended`
  */
-export function decodeValidHeaders(
+export function decodeUnrevokedHeaders(
   cluster: Cluster,
   object: ListedSegment,
   bytes: Uint8Array,
 ): readonly StoredSegment[] {
   try {
-    const heads = (isJoinedId(object.id) ? decodeMergedHeaders : decodeSingleHeader)(cluster, object, bytes);
-    return heads.filter((head) => arrivedBeforeRevocation(cluster, head));
+    const decodedHeaders = (isMergedObjectId(object.id) ? decodeMergedHeaders : decodeSingleHeader)(
+      cluster,
+      object,
+      bytes,
+    );
+    return decodedHeaders.filter((head) => arrivedBeforeRevocation(cluster, head));
   } catch (error) {
     if (error instanceof KlosetStoreError && error.code === 'key.ended') return [];
     throw error;
@@ -66,34 +70,35 @@ export async function readObjectHeaders(
   signal: AbortSignal | undefined,
 ): Promise<ObjectHeaders> {
   const name = changeLogObjectName(cluster.id, object.id);
-  const isMany = isJoinedId(object.id);
+  const isMergedObject = isMergedObjectId(object.id);
   const decodeHeaders = (bytes: Uint8Array): ObjectHeaders => ({
     object,
-    headers: (isMany ? decodeMergedHeaders : decodeSingleHeader)(cluster, object, bytes),
+    headers: (isMergedObject ? decodeMergedHeaders : decodeSingleHeader)(cluster, object, bytes),
     epoch: decodeHeader(getObjectMagic(object.id), bytes, name),
   });
   // A single segment is not cached, because it will soon be merged.
-  const cache = isMany ? cluster.store.cache : undefined;
-  const keptAs = segmentHeadersCacheName(cluster.id, object.id);
-  const cachedBytes = await cache?.get(keptAs);
+  const cache = isMergedObject ? cluster.store.cache : undefined;
+  const cacheEntryName = segmentHeadersCacheName(cluster.id, object.id);
+  const cachedBytes = await cache?.get(cacheEntryName);
   if (cachedBytes !== undefined) {
     try {
       return decodeHeaders(cachedBytes);
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;
-      await cache?.forget(keptAs);
+      await cache?.forget(cacheEntryName);
     }
   }
   try {
     const headerBytes = await readHeaderBytes(cluster, object, signal);
-    const heads = decodeHeaders(headerBytes);
-    if (isMany) await cache?.put(keptAs, headerBytes.subarray(0, findHeadersEnd(headerBytes, name)));
-    return heads;
+    const decodedHeaders = decodeHeaders(headerBytes);
+    if (isMergedObject)
+      await cache?.put(cacheEntryName, headerBytes.subarray(0, findHeadersEnd(headerBytes, name)));
+    return decodedHeaders;
   } catch (error) {
     if (!isObjectError(error) || cluster.store.onRecovered === undefined) throw error;
     // A versioned bucket may still have an intact older version.
     const verifyAndDecodeHeaders = (bytes: Buffer): ObjectHeaders =>
-      decodeHeaders(verifyChecksumTrailer(bytes, name));
+      decodeHeaders(verifyAndStripChecksumTrailer(bytes, name));
     return readObject(cluster.store, name, SEGMENT_BYTES, verifyAndDecodeHeaders, signal);
   }
 }
@@ -101,9 +106,13 @@ export async function readObjectHeaders(
 function decodeSingleHeader(
   cluster: Cluster,
   { id, modified: arrived, size }: ListedSegment,
-  beginning: Uint8Array,
+  firstBytes: Uint8Array,
 ): readonly StoredSegment[] {
-  const { epoch, head, chunkAt: offset } = splitSegmentObject(beginning, changeLogObjectName(cluster.id, id));
+  const {
+    epoch,
+    head,
+    chunkAt: offset,
+  } = splitSegmentObject(firstBytes, changeLogObjectName(cluster.id, id));
   const rows = { object: id, offset, size: size - offset - TRAILER_BYTES };
   return [{ ...openSegmentHeader(cluster, { id, epoch, head }), arrived, rows }];
 }
@@ -111,10 +120,10 @@ function decodeSingleHeader(
 function decodeMergedHeaders(
   cluster: Cluster,
   object: ListedSegment,
-  beginning: Uint8Array,
+  firstBytes: Uint8Array,
 ): readonly StoredSegment[] {
   const availableEpochs = new Set(cluster.ring.epochs.map((each) => each.epoch));
-  return verifyAndListSegmentsUnlessRevoked(cluster, object, beginning)
+  return verifyAndListSegmentsUnlessRevoked(cluster, object, firstBytes)
     .filter((each) => availableEpochs.has(each.epoch))
     .map(({ arrived, offset, size, ...encryptedHeader }) => ({
       ...openSegmentHeader(cluster, encryptedHeader),

@@ -14,7 +14,7 @@ export const EXTRA_BASE_LABELS: Readonly<Record<string, string>> = { [EXTRA_BASE
 export const EXTRA_BASE_FULL_EVERY_MS = 86_400_000;
 
 /** Whether a snapshot, or the request for one, is an extra base snapshot. */
-export function isExtraBase({
+export function isExtraBaseSnapshot({
   labels,
 }: {
   readonly labels?: Readonly<Record<string, string>> | undefined;
@@ -35,7 +35,7 @@ const USUAL_COMPRESSION_RATIO = 6;
  * Estimates the cost of replaying segments, in bytes: the uncompressed size of their rows, plus a fixed overhead per
  * revision.
  */
-export function measureReplay(
+export function estimateReplayCost(
   segments: readonly (Pick<SegmentOutline, 'after' | 'to' | 'rowBytes'> &
     Partial<Pick<SegmentOutline, 'rows'>>)[],
 ): number {
@@ -46,8 +46,11 @@ export function measureReplay(
   );
 }
 
-/** Returns the largest result of {@link measureReplay} that is acceptable for a base snapshot. */
-export function findReplayLimit({ buckets }: SnapshotSummary, minBytes = MIN_REPLAY_LIMIT_BYTES): number {
+/** Returns the largest result of {@link estimateReplayCost} that is acceptable for a base snapshot. */
+export function computeMaxReplayCost(
+  { buckets }: SnapshotSummary,
+  minBytes = MIN_REPLAY_LIMIT_BYTES,
+): number {
   const size = buckets.reduce((sum, { rows, bytes }) => sum + bytes + rows * ROW_OVERHEAD_BYTES, 0);
   return Math.max(minBytes, size * MAX_REPLAY_SHARE);
 }

@@ -7,7 +7,7 @@
  * - A plan never crosses a gap or a retracted revision range.
  */
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
-import { isObservation } from './history-evidence.ts';
+import { recordsEtcdHistory } from './history-evidence.ts';
 import { type SegmentOutline } from './segment-header-summaries.ts';
 
 type ReplayBase = Pick<SnapshotSummary, 'revision' | 'lastRowCrc' | 'encoding'>;
@@ -27,33 +27,33 @@ export interface ReplayPlan {
  * Chains segments from a base snapshot until the target revision or a gap is reached.
  *
  * @param candidates the segments of the snapshot's timeline
- * @param unusable ids of corrupt segments. Another follower may have stored the same revisions.
+ * @param corruptSegmentIds ids of corrupt segments. Another follower may have stored the same revisions.
  */
 export function planReplay(
   base: ReplayBase,
-  target: number,
+  targetRevision: number,
   candidates: readonly SegmentOutline[],
-  unusable?: ReadonlySet<string>,
+  corruptSegmentIds?: ReadonlySet<string>,
 ): ReplayPlan {
-  return createReplayPlanner(candidates, unusable)(base, target);
+  return createReplayPlanner(candidates, corruptSegmentIds)(base, targetRevision);
 }
 
 /** Like {@link planReplay}, for many base snapshots of one timeline. It sorts the segments only once. */
 export function createReplayPlanner(
   candidates: readonly SegmentOutline[],
-  unusable: ReadonlySet<string> = new Set(),
+  corruptSegmentIds: ReadonlySet<string> = new Set(),
 ): (base: ReplayBase, target: number) => ReplayPlan {
   const retractions = candidates.filter(({ missed }) => missed !== undefined);
   const usableSegments = candidates
-    .filter((each) => isObservation(each) && !unusable.has(each.id))
+    .filter((each) => recordsEtcdHistory(each) && !corruptSegmentIds.has(each.id))
     .sort((a, b) => a.after - b.after);
-  return (base, target) => chainSegments(base, target, usableSegments, retractions);
+  return (base, targetRevision) => chainSegments(base, targetRevision, usableSegments, retractions);
 }
 
 /** @param usableSegments sorted by their first revision */
 function chainSegments(
   base: ReplayBase,
-  target: number,
+  targetRevision: number,
   usableSegments: readonly SegmentOutline[],
   retractions: readonly SegmentOutline[],
 ): ReplayPlan {
@@ -62,7 +62,7 @@ function chainSegments(
   if (base.encoding !== 'rows') return { segments: [], reached: reachedRevision, gapEnd: Infinity };
   let crc = base.lastRowCrc;
   const retraction = findFirstRetraction(retractions, reachedRevision);
-  const limit = Math.min(target, retraction?.reached ?? Infinity);
+  const limit = Math.min(targetRevision, retraction?.reached ?? Infinity);
   const sortedSegments = usableSegments.filter(({ to }) => to > reachedRevision);
   const continuesChain = ({ after, before }: SegmentOutline): boolean =>
     after < reachedRevision || before === undefined || crc === undefined || before === crc;

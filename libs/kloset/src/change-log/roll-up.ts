@@ -1,7 +1,12 @@
 /* Combines consecutive segments of one watch into the segment that a longer interval would have produced. */
 import { type RawRows } from '../format/rows-payload.ts';
 import { type SegmentActivity, type SegmentDescription } from './segment-schema.ts';
-import { decodeWriteTimes, encodeWriteTimes, keepLastPerInterval, readWriteTimes } from './write-times.ts';
+import {
+  decodeWriteTimes,
+  encodeWriteTimes,
+  keepLastPerInterval,
+  getEncodedWriteTimes,
+} from './write-times.ts';
 
 export interface SegmentContent {
   readonly description: SegmentDescription;
@@ -11,7 +16,7 @@ export interface SegmentContent {
 /** A roll-up keeps as many write times as six segments of ten seconds would. */
 const MAX_WRITE_TIMES = 3072;
 
-function isLate({ after, to, writeTimes }: SegmentDescription): boolean {
+function hasRevisionsWithoutWriteTimes({ after, to, writeTimes }: SegmentDescription): boolean {
   return to > after && !writeTimes;
 }
 
@@ -19,9 +24,12 @@ function isLate({ after, to, writeTimes }: SegmentDescription): boolean {
  * Whether the next segment can be combined with these segments into one roll-up without losing information from their
  * headers.
  */
-export function canRollUp(members: readonly SegmentDescription[], next: SegmentDescription): boolean {
-  const lastSegment = members.at(-1)!;
-  const lastWriteSegment = members.findLast(({ after, to }) => to > after);
+export function canAppendToRollUp(
+  segments: readonly SegmentDescription[],
+  next: SegmentDescription,
+): boolean {
+  const lastSegment = segments.at(-1)!;
+  const lastWriteSegment = segments.findLast(({ after, to }) => to > after);
   const hasAscendingTimes = (): boolean =>
     (decodeWriteTimes(lastWriteSegment!.writeTimes ?? '').at(-1)?.[1] ?? 0) <=
     (decodeWriteTimes(next.writeTimes ?? '', 0)[0]?.[1] ?? 0);
@@ -31,9 +39,9 @@ export function canRollUp(members: readonly SegmentDescription[], next: SegmentD
     next.after === lastSegment.to &&
     next.connectedAt !== undefined &&
     next.connectedAt === lastSegment.connectedAt &&
-    !isLate(lastSegment) &&
-    !isLate(next) &&
-    (next.compacted === undefined || members.every(({ compacted }) => compacted === undefined)) &&
+    !hasRevisionsWithoutWriteTimes(lastSegment) &&
+    !hasRevisionsWithoutWriteTimes(next) &&
+    (next.compacted === undefined || segments.every(({ compacted }) => compacted === undefined)) &&
     (lastWriteSegment === undefined ||
       next.after === next.to ||
       ((lastWriteSegment.clockError === undefined) === (next.clockError === undefined) &&
@@ -41,12 +49,12 @@ export function canRollUp(members: readonly SegmentDescription[], next: SegmentD
   );
 }
 
-/** @param members in order. Each one has passed {@link canRollUp}. */
-export function rollUp(members: readonly SegmentContent[]): SegmentContent {
-  if (members.length === 1) return members[0]!;
-  const headers = members.map(({ description }) => description);
+/** @param segments in order. Each one has passed {@link canAppendToRollUp}. */
+export function rollUp(segments: readonly SegmentContent[]): SegmentContent {
+  if (segments.length === 1) return segments[0]!;
+  const headers = segments.map(({ description }) => description);
   const lastHeader = headers.at(-1)!;
-  const writeTimes = headers.flatMap((each) => decodeWriteTimes(readWriteTimes(each)));
+  const writeTimes = headers.flatMap((each) => decodeWriteTimes(getEncodedWriteTimes(each)));
   const hashes = headers.flatMap(({ hashes = [] }) => hashes);
   const leases = headers.flatMap(({ leases = {} }) => Object.entries(leases));
   const clockError = Math.max(...headers.map(({ clockError = 0 }) => clockError));
@@ -70,9 +78,9 @@ export function rollUp(members: readonly SegmentContent[]): SegmentContent {
       activity: sumActivity(headers.flatMap(({ activity = [] }) => activity)),
     },
     rows: {
-      bytes: Buffer.concat(members.map(({ rows }) => rows.bytes)),
-      lengths: Uint32Array.from(members.flatMap(({ rows }) => [...rows.lengths])),
-      tombstones: Buffer.concat(members.map(({ rows }) => rows.tombstones)),
+      bytes: Buffer.concat(segments.map(({ rows }) => rows.bytes)),
+      lengths: Uint32Array.from(segments.flatMap(({ rows }) => [...rows.lengths])),
+      tombstones: Buffer.concat(segments.map(({ rows }) => rows.tombstones)),
     },
   };
 }

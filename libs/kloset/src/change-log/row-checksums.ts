@@ -16,7 +16,7 @@ export interface RowChecksums {
  * @returns undefined if the snapshot does not hold that row
  * @throws KlosetStoreError
  */
-export async function readRowChecksums(
+export async function readFirstRowChecksums(
   cluster: Cluster,
   { tables, rowChunks }: Pick<SnapshotMap, 'tables' | 'rowChunks'>,
   revision: number,

@@ -1,8 +1,8 @@
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { checksumLaterRows } from './checkpoints.ts';
+import { checksumRowsAfterFirst } from './checkpoints.ts';
 import { readSegmentHeadersByHour, type SkippedObject } from './segment-headers.ts';
 import { type StoredSegment } from './segment.ts';
-import { getLastReceivedMs, readWriteTimes } from './write-times.ts';
+import { getLastReceivedMs, getEncodedWriteTimes } from './write-times.ts';
 
 /** The largest tolerated difference between the clocks of two hosts. */
 export const SKEW_MS = 5 * 60_000;
@@ -13,7 +13,7 @@ export interface SegmentOutline extends Omit<StoredSegment, 'times' | 'several'>
   readonly writeTimes: string;
   /** When the follower received the last revision, in milliseconds since 1970. */
   readonly receivedMs: number;
-  /** For each revision with several rows, the checksum of the rows after the first; see `checksumLaterRows`. */
+  /** For each revision with several rows, the checksum of the rows after the first; see `checksumRowsAfterFirst`. */
   readonly laterRowCrcs?: Pick<ReadonlyMap<number, number>, 'get'> | undefined;
 }
 
@@ -30,7 +30,7 @@ const ACTIVITY_FROM_INDEX = {
   },
 };
 
-export function outlineSegment(header: StoredSegment): SegmentOutline {
+export function toSegmentOutline(header: StoredSegment): SegmentOutline {
   const cachedOutline = outlinesByHeader.get(header);
   if (cachedOutline !== undefined) return cachedOutline;
   // All outlines get the same fields in the same order, because V8 then processes a week of them several times faster.
@@ -64,9 +64,9 @@ export function outlineSegment(header: StoredSegment): SegmentOutline {
     crc: header.crc,
     rowBytes: header.rowBytes,
     readActivity: header.readActivity,
-    writeTimes: readWriteTimes(header),
+    writeTimes: getEncodedWriteTimes(header),
     receivedMs: getLastReceivedMs(header),
-    laterRowCrcs: header.several && createLaterRowCrcs(header.several),
+    laterRowCrcs: header.several && createLaterRowCrcLookup(header.several),
   } satisfies Record<Exclude<keyof SegmentOutline, 'activity'>, unknown>;
   if (header.readActivity === undefined) Object.assign(outline, { activity: header.activity });
   else Object.defineProperty(outline, 'activity', ACTIVITY_FROM_INDEX);
@@ -75,7 +75,7 @@ export function outlineSegment(header: StoredSegment): SegmentOutline {
 }
 
 /** Few of these checksums are ever compared, so they are computed on demand. */
-function createLaterRowCrcs(
+function createLaterRowCrcLookup(
   multiRowRevisions: readonly (readonly number[])[],
 ): SegmentOutline['laterRowCrcs'] {
   let entries: Map<number, readonly number[]> | undefined;
@@ -83,7 +83,7 @@ function createLaterRowCrcs(
     get(revision) {
       entries ??= new Map(multiRowRevisions.map((each) => [each[0]!, each]));
       const entry = entries.get(revision);
-      return entry && checksumLaterRows(entry.slice(1));
+      return entry && checksumRowsAfterFirst(entry.slice(1));
     },
   };
 }
@@ -104,7 +104,7 @@ export async function readSegmentOutlines(
   const sinceMs = since.getTime() > Date.now() + SKEW_MS ? 1 : Math.max(1, since.getTime() - SKEW_MS);
   const outlines: SegmentOutline[] = [];
   for await (const headers of readSegmentHeadersByHour(cluster, new Date(sinceMs), signal, onSkipped))
-    for (const header of headers) outlines.push(outlineSegment(header));
+    for (const header of headers) outlines.push(toSegmentOutline(header));
   return outlines;
 }
 
@@ -114,7 +114,7 @@ export async function readSegmentOutlines(
  * @param snapshotTimes of the possible base snapshots, oldest first
  * @returns milliseconds since 1970
  */
-export function changeLogNeededSince(snapshotTimes: readonly Date[], windowStart: number): number {
+export function findChangeLogRetentionStart(snapshotTimes: readonly Date[], windowStart: number): number {
   const base = snapshotTimes.findLast((time) => +time <= windowStart);
   return base === undefined ? windowStart : +base - SKEW_MS;
 }

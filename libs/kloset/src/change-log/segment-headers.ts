@@ -2,8 +2,14 @@ import { mapConcurrently, mapInOrder } from '@etcd-kloset/timing';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
 import { ignoreObjectError, isObjectError } from '../errors.ts';
-import { isRecentId } from '../format/change-log-names.ts';
-import { getIdHour, isJoinedId, noteName, getSegmentId, parseIdTime } from '../format/object-names.ts';
+import { isRecentSegmentId } from '../format/change-log-names.ts';
+import {
+  getIdHourPrefix,
+  isMergedObjectId,
+  damageNoteName,
+  getSegmentId,
+  parseIdTime,
+} from '../format/object-names.ts';
 import { listIds } from '../store/list-ids.ts';
 import { readOnce } from '../store/read-memo.ts';
 import { type HeaderIndex, readIndexesSince } from './header-index.ts';
@@ -12,7 +18,7 @@ import {
   listChangeLog,
   type ListedSegment,
   listObjectsOfHour,
-  listSegmentsBehindRollUps,
+  listSegmentsReplacedByRollUps,
 } from './list-change-log.ts';
 import { arrivedBeforeRevocation, type ObjectHeaders } from './object-headers.ts';
 import { sortUniqueById } from './segment-objects.ts';
@@ -66,7 +72,7 @@ export async function* readSegmentHeadersByHour(
     series,
     corrupt: corruptDigests,
   };
-  const hours = Map.groupBy(listedObjects, ({ id }) => getIdHour(id));
+  const objectsByHour = Map.groupBy(listedObjects, ({ id }) => getIdHourPrefix(id));
   const readHour = async (objects: readonly ListedSegment[]) => {
     const loadHourHeaders = async () => {
       const { found: foundHeaders, skipped } = await readHeadersOfHour(cluster, objects, source, signal);
@@ -81,7 +87,7 @@ export async function* readSegmentHeadersByHour(
     if (result.skipped.length > 0) cluster.store.memo?.results.delete(key);
     return result;
   };
-  for await (const { result } of mapInOrder(hours.values(), HOURS_AT_ONCE, readHour)) {
+  for await (const { result } of mapInOrder(objectsByHour.values(), HOURS_AT_ONCE, readHour)) {
     result.skipped.forEach(onSkipped);
     const firstIndex = result.headers.findIndex(({ id }) => parseIdTime(id) >= since);
     if (firstIndex !== -1) yield result.headers.slice(firstIndex);
@@ -108,10 +114,10 @@ export async function readHeadersByObject(
     corrupt: new Set<string>(),
   };
   const allHeaders: ObjectHeaders[] = [];
-  for (const hour of Map.groupBy(objects, ({ id }) => getIdHour(id)).values()) {
+  for (const objectsOfHour of Map.groupBy(objects, ({ id }) => getIdHourPrefix(id)).values()) {
     const { found: foundHeaders, skipped: skippedObjects } = await readHeadersOfHour(
       cluster,
-      hour,
+      objectsOfHour,
       source,
       signal,
     );
@@ -131,7 +137,7 @@ async function readCorruptDigests(
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
   const { store } = cluster;
-  const prefix = noteName(cluster.id, '');
+  const prefix = damageNoteName(cluster.id, '');
   const notedDigests = await readOnce(store, prefix, async () =>
     readDamagedDigests(cluster, await listIds(store, prefix, signal), () => undefined),
   );
@@ -144,7 +150,7 @@ async function readHeadersOfHour(
   objects: readonly ListedSegment[],
   source: HeaderSource,
   signal: AbortSignal | undefined,
-  isSecondLook = false,
+  isRetryAfterRelisting = false,
 ): Promise<{ readonly found: readonly ObjectHeaders[]; readonly skipped: readonly SkippedObject[] }> {
   const skippedObjects: SkippedObject[] = [];
   let missingCount = 0;
@@ -163,17 +169,18 @@ async function readHeadersOfHour(
       return [];
     }
   };
-  const readAll = async (batch: readonly ListedSegment[]) =>
+  const readValidHeadersOfObjects = async (batch: readonly ListedSegment[]) =>
     (await mapConcurrently(batch, HEADER_READS_AT_ONCE, readValidHeaders)).flat();
-  const joinedHeaders = await readAll(objects.filter(({ id }) => isJoinedId(id)));
+  const joinedHeaders = await readValidHeadersOfObjects(objects.filter(({ id }) => isMergedObjectId(id)));
   const joinedIds = new Set(joinedHeaders.flatMap(({ headers }) => headers.map(({ id }) => id)));
-  const isUnknown = ({ id }: ListedSegment): boolean => !isJoinedId(id) && !joinedIds.has(getSegmentId(id));
-  const singleHeaders = await readAll(objects.filter(isUnknown));
+  const isUnmergedSegment = ({ id }: ListedSegment): boolean =>
+    !isMergedObjectId(id) && !joinedIds.has(getSegmentId(id));
+  const singleHeaders = await readValidHeadersOfObjects(objects.filter(isUnmergedSegment));
   // A prune has merged some objects since they were listed.
-  if (missingCount > 0 && !isSecondLook) {
+  if (missingCount > 0 && !isRetryAfterRelisting) {
     const currentObjects = [
       ...(await listObjectsOfHour(cluster, objects[0]!.id, signal)),
-      ...objects.filter(({ id }) => isRecentId(id)),
+      ...objects.filter(({ id }) => isRecentSegmentId(id)),
     ];
     return readHeadersOfHour(cluster, currentObjects, source, signal, true);
   }
@@ -183,14 +190,18 @@ async function readHeadersOfHour(
       : [...joinedHeaders, ...singleHeaders].flatMap(({ headers }) =>
           headers.filter(({ digest }) => source.corrupt.has(digest)),
         );
-  const rolledUpSegments = await listSegmentsBehindRollUps(
+  const rolledUpSegments = await listSegmentsReplacedByRollUps(
     cluster,
-    [...skippedObjects.filter(isUnknown), ...segmentsWithCorruptRows],
+    [...skippedObjects.filter(isUnmergedSegment), ...segmentsWithCorruptRows],
     signal,
     source.series,
   );
   return {
-    found: [...joinedHeaders, ...singleHeaders, ...(await readAll(rolledUpSegments.filter(isUnknown)))],
+    found: [
+      ...joinedHeaders,
+      ...singleHeaders,
+      ...(await readValidHeadersOfObjects(rolledUpSegments.filter(isUnmergedSegment))),
+    ],
     skipped: skippedObjects,
   };
 }

@@ -1,8 +1,13 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
-import { isIndexId, isRecentId } from '../format/change-log-names.ts';
-import { CHANGE_LOG_PREFIX, changeLogObjectName, isJoinedId, getSegmentId } from '../format/object-names.ts';
-import { verifyChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
+import { isIndexId, isRecentSegmentId } from '../format/change-log-names.ts';
+import {
+  CHANGE_LOG_PREFIX,
+  changeLogObjectName,
+  isMergedObjectId,
+  getSegmentId,
+} from '../format/object-names.ts';
+import { verifyAndStripChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
 import { decodeHeader, HEADER_BYTES, type Magic } from '../objects/header.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
@@ -10,7 +15,7 @@ import { findHeaderEnd, SEGMENT_BYTES } from './segment.ts';
 import { findHeadersEnd, listJoinedSegments } from './joined-segments.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
 import { type ListedSegment, listSegmentObjects } from './list-change-log.ts';
-import { findHeldObject, holdObject } from '../store/read-memo.ts';
+import { findMemoizedObject, readObjectIntoMemo } from '../store/read-memo.ts';
 
 /** The requests are small, so latency dominates their time. */
 const AT_ONCE = 8;
@@ -18,7 +23,7 @@ const AT_ONCE = 8;
 const FIRST_BYTES = { single: 16 * 1024, joined: 32 * 1024, recent: 64 * 1024 };
 
 export function getObjectMagic(id: string): Magic {
-  return isIndexId(id) ? 'KLI' : isJoinedId(id) ? 'KLJ' : 'KLF';
+  return isIndexId(id) ? 'KLI' : isMergedObjectId(id) ? 'KLJ' : 'KLF';
 }
 
 /**
@@ -55,7 +60,7 @@ export async function listSegmentsInObject(
   object: ListedSegment,
   signal?: AbortSignal,
 ): Promise<readonly ListedSegment[]> {
-  if (!isJoinedId(object.id)) return [{ ...object, id: getSegmentId(object.id) }];
+  if (!isMergedObjectId(object.id)) return [{ ...object, id: getSegmentId(object.id) }];
   const name = changeLogObjectName(cluster.id, object.id);
   const readJoinedSegments = async (): Promise<readonly ListedSegment[]> =>
     listJoinedSegments(await readHeaderBytes(cluster, object, signal), name).map(
@@ -78,18 +83,18 @@ export async function readHeaderBytes(
   // A small recent segment is read whole and kept in memory. A replay of the newest writes would otherwise read it
   // twice, for its header and for its rows.
   const cachedObject =
-    isRecentId(id) && size <= FIRST_BYTES.recent
-      ? holdObject(store, name, size, signal)
-      : findHeldObject(store, name);
+    isRecentSegmentId(id) && size <= FIRST_BYTES.recent
+      ? readObjectIntoMemo(store, name, size, signal)
+      : findMemoizedObject(store, name);
   if (cachedObject !== undefined) return cachedObject;
   const maxBytes = Math.min(size, SEGMENT_BYTES.most);
   const readRange = (offset: number, end: number): Promise<Buffer> =>
     store.storage.get(name, { offset, length: Math.min(end, maxBytes) - offset }, { signal });
   const firstBytes = await readRange(
     0,
-    FIRST_BYTES[isJoinedId(id) ? 'joined' : isRecentId(id) ? 'recent' : 'single'],
+    FIRST_BYTES[isMergedObjectId(id) ? 'joined' : isRecentSegmentId(id) ? 'recent' : 'single'],
   );
-  const end = isJoinedId(id) ? findHeadersEnd(firstBytes, name) : findHeaderEnd(firstBytes, name);
+  const end = isMergedObjectId(id) ? findHeadersEnd(firstBytes, name) : findHeaderEnd(firstBytes, name);
   if (end <= firstBytes.length || firstBytes.length === maxBytes) return firstBytes;
   return withMemoryBudget(store.storage.url, end, async () =>
     Buffer.concat([firstBytes, await readRange(firstBytes.length, end)]),
@@ -107,7 +112,7 @@ export function readEncryptedSegment(
 ): Promise<Buffer> {
   const name = changeLogObjectName(cluster, id);
   return readObject(store, name, SEGMENT_BYTES, (bytes) => {
-    decodeHeader(getObjectMagic(id), verifyChecksumTrailer(bytes, name), name);
+    decodeHeader(getObjectMagic(id), verifyAndStripChecksumTrailer(bytes, name), name);
     return bytes;
   });
 }
@@ -122,12 +127,12 @@ export function sortUniqueById<Of extends { readonly id: string }>(all: readonly
  *
  * @param epochs when each later key epoch began
  */
-export function wouldBeIgnored(
+export function wouldBeIgnoredForRevokedKey(
   id: string,
   bytes: Uint8Array,
   epochs: Parameters<typeof arrivedAfterEpochEnd>[0]['epochs'],
   arrived: Date,
 ): boolean {
   const epoch = decodeHeader(getObjectMagic(id), bytes, id);
-  return arrivedAfterEpochEnd({ epochs }, epoch, arrived, isJoinedId(id) ? 0 : undefined);
+  return arrivedAfterEpochEnd({ epochs }, epoch, arrived, isMergedObjectId(id) ? 0 : undefined);
 }

@@ -1,14 +1,14 @@
 import { hash } from 'node:crypto';
 import { mapConcurrently, mapInOrder } from '@etcd-kloset/timing';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
-import { changeLogObjectName, isJoinedId, getSegmentId } from '../format/object-names.ts';
-import { TRAILER_BYTES, verifyChecksumTrailer } from '../crypto/digests.ts';
+import { changeLogObjectName, isMergedObjectId, getSegmentId } from '../format/object-names.ts';
+import { TRAILER_BYTES, verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import {
   type Segment,
   type StoredSegment,
   SEGMENT_BYTES,
-  openSegment,
+  decodeAndVerifySegment,
   openSegmentHeader,
   requireChunkMatchesHeader,
 } from './segment.ts';
@@ -16,7 +16,7 @@ import { readHeadersOfObject } from './object-headers.ts';
 import { verifyAndListJoinedSegments } from './joined-segments.ts';
 import { findRecentSegment, listObjectsOfHour } from './list-change-log.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
-import { holdObject } from '../store/read-memo.ts';
+import { readObjectIntoMemo } from '../store/read-memo.ts';
 
 /** Adjacent segments are read with one request of up to this size. */
 const TOGETHER_BYTES = 2 * 1024 * 1024;
@@ -29,17 +29,17 @@ const READS_AT_ONCE = 8;
  *
  * @throws an error that describes what is wrong with the object
  */
-export async function readSegmentRows(
+export async function readSegmentChunk(
   cluster: Cluster,
-  head: Omit<StoredSegment, 'times'>,
+  header: Omit<StoredSegment, 'times'>,
   signal?: AbortSignal,
 ): Promise<Uint8Array> {
   try {
-    return await readChunkAtKnownOffset(cluster, head, signal);
+    return await readChunkAtKnownOffset(cluster, header, signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
-    const { object } = head.rows;
-    return (await readSegment(cluster, isJoinedId(object) ? head.id : object, signal)).chunk;
+    const { object } = header.rows;
+    return (await readSegment(cluster, isMergedObjectId(object) ? header.id : object, signal)).chunk;
   }
 }
 
@@ -49,29 +49,34 @@ export async function readSegmentRows(
  * @returns for each segment its chunk, or undefined if it is corrupt
  * @throws StorageError if the store is unavailable; the signal's reason
  */
-export async function* readRowsOfSegments<Head extends Omit<StoredSegment, 'times'>>(
+export async function* readChunksOfSegments<Head extends Omit<StoredSegment, 'times'>>(
   cluster: Cluster,
-  heads: readonly Head[],
+  headers: readonly Head[],
   signal?: AbortSignal,
 ): AsyncGenerator<{ readonly head: Head; readonly chunk: Uint8Array | undefined }> {
-  const readRun = (run: readonly Head[]) => readAdjacentChunks(cluster, run, signal);
-  for await (const { item, result } of mapInOrder(groupAdjacent(heads), RUNS_AT_ONCE, readRun))
-    for (const [index, head] of item.entries()) yield { head, chunk: result[index] };
+  const readChunksOfGroup = (run: readonly Head[]) => readAdjacentChunks(cluster, run, signal);
+  for await (const { item, result } of mapInOrder(
+    groupSegmentsWithAdjacentChunks(headers),
+    RUNS_AT_ONCE,
+    readChunksOfGroup,
+  ))
+    for (const [index, header] of item.entries()) yield { head: header, chunk: result[index] };
 }
 
-function groupAdjacent<Head extends Pick<StoredSegment, 'rows'>>(
-  heads: readonly Head[],
+function groupSegmentsWithAdjacentChunks<Head extends Pick<StoredSegment, 'rows'>>(
+  headers: readonly Head[],
 ): readonly (readonly Head[])[] {
   const runs: Head[][] = [];
   let bytes = 0;
-  for (const head of heads) {
-    const { object, offset, size } = head.rows;
+  for (const header of headers) {
+    const { object, offset, size } = header.rows;
     const previousRows = runs.at(-1)?.at(-1)?.rows;
     bytes += size;
-    const isNext = previousRows?.object === object && previousRows.offset + previousRows.size === offset;
-    if (isNext && bytes <= TOGETHER_BYTES) runs.at(-1)!.push(head);
+    const isAdjacentToPrevious =
+      previousRows?.object === object && previousRows.offset + previousRows.size === offset;
+    if (isAdjacentToPrevious && bytes <= TOGETHER_BYTES) runs.at(-1)!.push(header);
     else {
-      runs.push([head]);
+      runs.push([header]);
       bytes = size;
     }
   }
@@ -94,35 +99,35 @@ async function readAdjacentChunks(
           withMemoryBudget(storage.url, length, () => storage.get(name, { offset, length }, { signal })),
           signal,
         );
-  return mapConcurrently(run, READS_AT_ONCE, async (head) => {
-    const start = head.rows.offset - offset;
-    const chunk = combinedBytes?.subarray(start, start + head.rows.size);
-    if (chunk !== undefined && hash('sha256', chunk, 'hex') === head.digest) return chunk;
-    return readRowsIfIntact(cluster, head, signal);
+  return mapConcurrently(run, READS_AT_ONCE, async (header) => {
+    const start = header.rows.offset - offset;
+    const chunk = combinedBytes?.subarray(start, start + header.rows.size);
+    if (chunk !== undefined && hash('sha256', chunk, 'hex') === header.digest) return chunk;
+    return readSegmentChunkIfIntact(cluster, header, signal);
   });
 }
 
-/** Like {@link readSegmentRows}, but returns undefined for a corrupt segment, and records that in the handle's memo. */
-export async function readRowsIfIntact(
+/** Like {@link readSegmentChunk}, but returns undefined for a corrupt segment, and records that in the handle's memo. */
+export async function readSegmentChunkIfIntact(
   cluster: Cluster,
-  head: Omit<StoredSegment, 'times'>,
+  header: Omit<StoredSegment, 'times'>,
   signal: AbortSignal | undefined,
 ): Promise<Uint8Array | undefined> {
-  const chunk = await ignoreObjectError(readSegmentRows(cluster, head, signal), signal);
-  if (chunk === undefined) cluster.store.memo?.corruptDigests.add(head.digest);
+  const chunk = await ignoreObjectError(readSegmentChunk(cluster, header, signal), signal);
+  if (chunk === undefined) cluster.store.memo?.corruptDigests.add(header.digest);
   return chunk;
 }
 
 async function readChunkAtKnownOffset(
   { store, id }: Cluster,
-  head: Omit<StoredSegment, 'times'>,
+  header: Omit<StoredSegment, 'times'>,
   signal: AbortSignal | undefined,
 ): Promise<Uint8Array> {
-  const { object, offset, size: length } = head.rows;
+  const { object, offset, size: length } = header.rows;
   const name = changeLogObjectName(id, object);
-  const cachedObject = isJoinedId(object)
+  const cachedObject = isMergedObjectId(object)
     ? undefined
-    : await holdObject(store, name, offset + length + TRAILER_BYTES, signal);
+    : await readObjectIntoMemo(store, name, offset + length + TRAILER_BYTES, signal);
   // The chunk is copied, because its buffer may be transferred to another thread.
   const chunk =
     cachedObject === undefined
@@ -130,19 +135,19 @@ async function readChunkAtKnownOffset(
           store.storage.get(name, { offset, length }, { signal }),
         )
       : new Uint8Array(cachedObject.subarray(offset, offset + length));
-  requireChunkMatchesHeader(head, chunk, name);
+  requireChunkMatchesHeader(header, chunk, name);
   return chunk;
 }
 
 /**
  * Reads a segment from its own object, which may be among the recent ones, or from the merged object that contains it.
  *
- * @throws `object.missing`, and what `openSegment` throws
+ * @throws `object.missing`, and what `decodeAndVerifySegment` throws
  */
 export async function readSegment(cluster: Cluster, id: string, signal?: AbortSignal): Promise<Segment> {
   const name = changeLogObjectName(cluster.id, id);
   try {
-    const openSegmentBytes = (bytes: Buffer): Segment => openSegment(cluster, id, bytes);
+    const openSegmentBytes = (bytes: Buffer): Segment => decodeAndVerifySegment(cluster, id, bytes);
     return await readObject(cluster.store, name, SEGMENT_BYTES, openSegmentBytes, signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
@@ -160,12 +165,13 @@ async function readSegmentFromJoinedObject(
   signal: AbortSignal | undefined,
 ): Promise<Segment | undefined> {
   for (const object of await listObjectsOfHour(cluster, id, signal)) {
-    if (!isJoinedId(object.id)) continue;
-    const heads = await ignoreObjectError(readHeadersOfObject(cluster, object, signal), signal);
-    const head = heads?.find((each) => each.id === getSegmentId(id));
-    const chunk = head && (await ignoreObjectError(readChunkAtKnownOffset(cluster, head, signal), signal));
+    if (!isMergedObjectId(object.id)) continue;
+    const headers = await ignoreObjectError(readHeadersOfObject(cluster, object, signal), signal);
+    const header = headers?.find((each) => each.id === getSegmentId(id));
+    const chunk =
+      header && (await ignoreObjectError(readChunkAtKnownOffset(cluster, header, signal), signal));
     if (chunk === undefined) continue;
-    const { arrived: _arrived, rows: _rows, ...segment } = head!;
+    const { arrived: _arrived, rows: _rows, ...segment } = header!;
     return { ...segment, chunk };
   }
   return undefined;
@@ -175,12 +181,12 @@ async function readSegmentFromJoinedObject(
  * Decodes all segments of an object, and verifies each chunk against its header.
  *
  * @param bytes the whole object
- * @throws the errors of `openSegment`, and `seal.not-the-keeper`
+ * @throws the errors of `decodeAndVerifySegment`, and `seal.not-the-keeper`
  */
-export function openSegments(cluster: Cluster, id: string, bytes: Uint8Array): readonly Segment[] {
-  if (!isJoinedId(id)) return [openSegment(cluster, id, bytes)];
+export function decodeAndVerifySegments(cluster: Cluster, id: string, bytes: Uint8Array): readonly Segment[] {
+  if (!isMergedObjectId(id)) return [decodeAndVerifySegment(cluster, id, bytes)];
   const name = changeLogObjectName(cluster.id, id);
-  verifyChecksumTrailer(bytes, name);
+  verifyAndStripChecksumTrailer(bytes, name);
   return verifyAndListJoinedSegments(cluster, id, bytes).segments.map(
     ({ offset, size, ...encryptedHeader }) => {
       const chunk = bytes.subarray(offset, offset + size);

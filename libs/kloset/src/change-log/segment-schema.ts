@@ -44,7 +44,7 @@ export const descriptionSchema = z.object({
   clockError: count.optional(),
   /** CRC-32C of the first row of revision `after`. It links this segment to the data before it. */
   before: crc.optional(),
-  /** The checksum of all rows of revision `after` except the first. See `checksumLaterRows`. */
+  /** The checksum of all rows of revision `after` except the first. See `checksumRowsAfterFirst`. */
   beforeLaterRows: crc.optional(),
   /** The id of the segment that this one continues. It is absent if the follower started from a snapshot. */
   previous: z.string().optional(),

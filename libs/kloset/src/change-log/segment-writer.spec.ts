@@ -4,8 +4,8 @@ import { checkStore } from '../check/check-store.ts';
 import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
 import { countDeletedNewerBackups } from '../readers/deleted-backups.ts';
-import { isIndexId, isRecentId } from '../format/change-log-names.ts';
-import { changeLogObjectName, isJoinedId, newTimestampedId } from '../format/object-names.ts';
+import { isIndexId, isRecentSegmentId } from '../format/change-log-names.ts';
+import { changeLogObjectName, isMergedObjectId, newTimestampedId } from '../format/object-names.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { prune } from '../prune/prune.ts';
@@ -130,7 +130,7 @@ describe('roll-ups', () => {
 
   it('decide which recent segments count as deleted backups when delete markers hide them', async () => {
     await new Follower().put(8);
-    const recent = (await listIds(isRecentId)).map((id) => changeLogObjectName(cluster.id, id));
+    const recent = (await listIds(isRecentSegmentId)).map((id) => changeLogObjectName(cluster.id, id));
     const hidden = [recent[0]!, recent.at(-1)!].map((name) => ({ name, size: 1, modified: clock.now }));
     for (const { name } of hidden) await storage.delete(name);
     const removed = (prefix: string) => Promise.resolve(hidden.filter(({ name }) => name.startsWith(prefix)));
@@ -189,7 +189,7 @@ describe('roll-ups', () => {
   it('end early if the memory budget is used up', async () => {
     await new Follower({ holdMemory: () => true }).put(4);
     expect(await readSpans()).toBe('1-2 2-3 3-4 4-5');
-    expect((await listSegmentObjects(cluster)).filter(({ id }) => isRecentId(id))).toHaveLength(1);
+    expect((await listSegmentObjects(cluster)).filter(({ id }) => isRecentSegmentId(id))).toHaveLength(1);
   });
 
   it('do not delay the next segments while their upload hangs', async () => {
@@ -252,11 +252,11 @@ describe('a prune', () => {
   it('deletes the recent segments an hour after their roll-up, and merges those that have none', async () => {
     await new Follower().put(8);
     await pruneAfter(HOUR_MS / 2);
-    expect(await listIds(isRecentId)).toHaveLength(8);
+    expect(await listIds(isRecentSegmentId)).toHaveLength(8);
     await pruneAfter(HOUR_MS / 2);
-    expect(await listIds(isRecentId)).toHaveLength(2);
+    expect(await listIds(isRecentSegmentId)).toHaveLength(2);
     await pruneAfter(HOUR_MS);
-    expect((await listIds(() => true)).map(isJoinedId)).toEqual([true]);
+    expect((await listIds(() => true)).map(isMergedObjectId)).toEqual([true]);
     expect(await readSpans()).toBe('1-4 4-7 7-8 8-9');
   });
 

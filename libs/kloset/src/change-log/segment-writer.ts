@@ -7,9 +7,15 @@
  */
 import { describeError } from '@etcd-kloset/errors';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { type Batch, batchPrefix, fitsSeries, MAX_BATCHES, rollUpId } from '../format/change-log-names.ts';
+import {
+  type Batch,
+  batchPrefix,
+  isWithinSeriesPeriod,
+  MAX_BATCHES,
+  rollUpId,
+} from '../format/change-log-names.ts';
 import { newTimestampedId, getSegmentId, parseIdTime } from '../format/object-names.ts';
-import { canRollUp, rollUp, type SegmentContent } from './roll-up.ts';
+import { canAppendToRollUp, rollUp, type SegmentContent } from './roll-up.ts';
 import { type SegmentDescription } from './segment-schema.ts';
 import { putSegment } from './segment.ts';
 import { indexNewPeriods, SHORTEST_INDEX_MS } from './update-header-indexes.ts';
@@ -64,25 +70,26 @@ export class SegmentWriter {
     if (!this.#options.rollsUp) {
       const id = await putSegment(cluster, content.description, content.rows, receivedAt);
       this.#options.onPut?.(cluster, id, content.description);
-      this.#indexIfDue(cluster, id);
+      this.#writeHeaderIndexIfDue(cluster, id);
       return id;
     }
     const openBatch = this.#batch;
-    const keepsSeries =
+    const fitsCurrentSeries =
       openBatch !== undefined &&
-      fitsSeries(openBatch.series, receivedAt) &&
+      isWithinSeriesPeriod(openBatch.series, receivedAt) &&
       openBatch.number + 1 < MAX_BATCHES;
-    const fullBatch = keepsSeries && this.#fits(openBatch, content, receivedAt) ? undefined : openBatch;
-    const batch: OpenBatch = !keepsSeries
+    const fullBatch =
+      fitsCurrentSeries && this.#canAppendToBatch(openBatch, content, receivedAt) ? undefined : openBatch;
+    const batch: OpenBatch = !fitsCurrentSeries
       ? { series: newTimestampedId(receivedAt), number: 0, members: [] }
       : fullBatch === undefined
         ? openBatch
         : { series: openBatch.series, number: openBatch.number + 1, members: [] };
-    const rollUpOfFull = fullBatch && buildRollUpId(fullBatch, !keepsSeries);
+    const fullBatchRollUpId = fullBatch && buildRollUpId(fullBatch, !fitsCurrentSeries);
     // A prune deletes the recent segments, so a batch names the roll-up before it as its predecessor.
     const description =
-      fullBatch !== undefined && endsWith(fullBatch, content.description.previous)
-        ? { ...content.description, previous: rollUpOfFull }
+      fullBatch !== undefined && isLastSegmentOfBatch(fullBatch, content.description.previous)
+        ? { ...content.description, previous: fullBatchRollUpId }
         : content.description;
     const id = batchPrefix(batch) + newTimestampedId(receivedAt);
     this.#batch = undefined;
@@ -91,8 +98,8 @@ export class SegmentWriter {
       batch.members.push({ id, description, rows: content.rows });
       this.#batch = batch;
     } finally {
-      this.#isMemoryShort = this.#options.holdMemory?.(countBytes(this.#batch)) === true;
-      if (fullBatch !== undefined) this.#putRollUp(cluster, fullBatch, rollUpOfFull!);
+      this.#isMemoryShort = this.#options.holdMemory?.(countBatchRowBytes(this.#batch)) === true;
+      if (fullBatch !== undefined) this.#putRollUp(cluster, fullBatch, fullBatchRollUpId!);
     }
     this.#options.onPut?.(cluster, id, description);
     return getSegmentId(id);
@@ -110,14 +117,14 @@ export class SegmentWriter {
     while (this.#background.size > 0) await Promise.all(this.#background);
   }
 
-  #fits(batch: OpenBatch, { description, rows }: SegmentContent, receivedAt: Date): boolean {
+  #canAppendToBatch(batch: OpenBatch, { description, rows }: SegmentContent, receivedAt: Date): boolean {
     const { members } = batch;
     return (
       !this.#isMemoryShort &&
       Math.abs(+receivedAt - +parseIdTime(members[0]!.id)) < BATCH_MS &&
-      countBytes(batch) + rows.bytes.length <= BATCH_BYTES &&
-      endsWith(batch, description.previous) &&
-      canRollUp(
+      countBatchRowBytes(batch) + rows.bytes.length <= BATCH_BYTES &&
+      isLastSegmentOfBatch(batch, description.previous) &&
+      canAppendToRollUp(
         members.map((each) => each.description),
         description,
       )
@@ -129,12 +136,12 @@ export class SegmentWriter {
       const { description, rows } = rollUp(members);
       await putSegment(cluster, description, rows, parseIdTime(id), id);
       this.#options.onPut?.(cluster, id);
-      this.#indexIfDue(cluster, id);
+      this.#writeHeaderIndexIfDue(cluster, id);
     });
   }
 
   /** @param id of the newest ordinary segment. The periods before it are complete. */
-  #indexIfDue(cluster: Cluster, id: string): void {
+  #writeHeaderIndexIfDue(cluster: Cluster, id: string): void {
     const { limitConcurrency, signal = new AbortController().signal } = this.#options;
     const timeMs = +parseIdTime(id);
     const endOfPeriod = (ms: number): number => ms - (ms % SHORTEST_INDEX_MS) + SHORTEST_INDEX_MS;
@@ -175,10 +182,10 @@ function buildRollUpId({ members }: OpenBatch, isLast: boolean): string {
   return rollUpId(timeSourceSegment.id, isLast);
 }
 
-function endsWith({ members }: OpenBatch, segment: string | undefined): boolean {
+function isLastSegmentOfBatch({ members }: OpenBatch, segment: string | undefined): boolean {
   return getSegmentId(members.at(-1)!.id) === segment;
 }
 
-function countBytes(batch: OpenBatch | undefined): number {
+function countBatchRowBytes(batch: OpenBatch | undefined): number {
   return batch?.members.reduce((sum, { rows }) => sum + rows.bytes.length, 0) ?? 0;
 }

@@ -6,7 +6,7 @@ import { changeLogObjectName } from '../format/object-names.ts';
 import { openChunk } from '../objects/chunk-object.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { clusterByName, listClusterObjects, type Cluster } from '../cluster/cluster-folder.ts';
-import { openSegment, putSegment } from './segment.ts';
+import { decodeAndVerifySegment, putSegment } from './segment.ts';
 import { listSegments } from './segment-objects.ts';
 import { readSegment } from './segment-rows.ts';
 import { type SegmentDescription } from './segment-schema.ts';
@@ -62,10 +62,14 @@ describe('a change-log segment', () => {
     const name = changeLogObjectName(cluster.id, id);
     const bytes = await test.storage.get(name);
     const other = '20261124t193145123z-00000000';
-    expect(await captureErrorCode(() => openSegment(cluster, other, bytes))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => decodeAndVerifySegment(cluster, other, bytes))).toBe(
+      'seal.does-not-open',
+    );
     const elsewhere = clusterByName(test.store, test.ring, 'other');
-    expect(await captureErrorCode(() => openSegment(elsewhere, id, bytes))).toBe('seal.does-not-open');
-    expect(await captureErrorCode(() => openSegment(cluster, id, bytes.subarray(0, 200)))).toBe(
+    expect(await captureErrorCode(() => decodeAndVerifySegment(elsewhere, id, bytes))).toBe(
+      'seal.does-not-open',
+    );
+    expect(await captureErrorCode(() => decodeAndVerifySegment(cluster, id, bytes.subarray(0, 200)))).toBe(
       'object.rotten',
     );
     await damageObject(test.folder, name, (all) => flipBit(all, all.length - 50));

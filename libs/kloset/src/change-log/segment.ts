@@ -7,7 +7,7 @@ import { changeLogObjectName, newTimestampedId, getSegmentId } from '../format/o
 import { parseJsonKeepingUnknownFields } from '../format/parse-json.ts';
 import { encodeRowsPayload, type RawRows } from '../format/rows-payload.ts';
 import {
-  verifyChecksumTrailer,
+  verifyAndStripChecksumTrailer,
   ROW_HASH_BYTES,
   createRowHasher,
   appendChecksumTrailer,
@@ -16,7 +16,7 @@ import { decryptMetadata, encryptMetadata } from '../crypto/encrypt-metadata.ts'
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { encryptChunk } from '../objects/chunk-object.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES } from '../objects/header.ts';
-import { compressWithSize, decompressWithSize } from '../objects/metadata-object.ts';
+import { compressWithSizePrefix, decompressWithSizePrefix } from '../objects/metadata-object.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type SizeRange, SMALL_BYTES } from '../store/read-object.ts';
 import { descriptionSchema, headerSchema, type SegmentDescription } from './segment-schema.ts';
@@ -77,32 +77,32 @@ export async function putSegment(
       encodeRowsPayload(rows),
     ),
   );
-  const lastRow = findFirstRow(rows, description.to);
-  const revisions = listRowChecksums(rows);
-  const multiRowRevisions = revisions.filter((each) => each.length > 2);
+  const firstRowOfLastRevision = findFirstRowOfRevision(rows, description.to);
+  const rowCrcsByRevision = listRowChecksums(rows);
+  const multiRowRevisions = rowCrcsByRevision.filter((each) => each.length > 2);
   const fields: z.infer<typeof headerSchema> = {
     format: 1,
     // When a segment is copied, the caller passes its whole header. Parsing keeps only the fields of the description.
     ...descriptionSchema.parse(description),
-    last: lastRow && hashOfRow(ring.idKey(cluster, epoch), lastRow),
-    lastCrc: lastRow && crc32c(lastRow),
-    rowCrcs: encodeRowCrcs(description, revisions),
+    last: firstRowOfLastRevision && hashOfRow(ring.idKey(cluster, epoch), firstRowOfLastRevision),
+    lastCrc: firstRowOfLastRevision && crc32c(firstRowOfLastRevision),
+    rowCrcs: encodeFirstRowCrcs(description, rowCrcsByRevision),
     crc: crc32c(rows.bytes),
     rowBytes: rows.bytes.length,
     several: multiRowRevisions.length === 0 ? undefined : multiRowRevisions,
     chunk: hash('sha256', chunk, 'hex'),
   };
-  const head = encryptMetadata(
+  const encryptedHeader = encryptMetadata(
     {
       key: ring.metadataKey(cluster, epoch),
       context: buildEncryptionContext(ring.store, cluster, id, epoch),
     },
-    compressWithSize([Buffer.from(JSON.stringify(fields))]),
+    compressWithSizePrefix([Buffer.from(JSON.stringify(fields))]),
   );
   const size = Buffer.alloc(4);
-  size.writeUInt32LE(head.length);
+  size.writeUInt32LE(encryptedHeader.length);
   // A segment is kept for only about a week, so it never goes to a cold storage class.
-  const object = appendChecksumTrailer([encodeHeader('KLF', epoch), size, head, chunk]);
+  const object = appendChecksumTrailer([encodeHeader('KLF', epoch), size, encryptedHeader, chunk]);
   await store.storage.put(changeLogObjectName(cluster, id), object);
   return id;
 }
@@ -135,7 +135,7 @@ export function putRetraction(
   );
 }
 
-function findFirstRow({ bytes, lengths }: RawRows, revision: number): Uint8Array | undefined {
+function findFirstRowOfRevision({ bytes, lengths }: RawRows, revision: number): Uint8Array | undefined {
   let offset = 0;
   for (const length of lengths) {
     if (readMainRevision(bytes, offset) === revision) return bytes.subarray(offset, offset + length);
@@ -146,15 +146,15 @@ function findFirstRow({ bytes, lengths }: RawRows, revision: number): Uint8Array
 
 /** Returns, for each revision, its number and the checksums of its rows. */
 function listRowChecksums({ bytes, lengths }: RawRows): number[][] {
-  const revisions: number[][] = [];
+  const rowCrcsByRevision: number[][] = [];
   let offset = 0;
   for (const length of lengths) {
     const mainRevision = readMainRevision(bytes, offset);
     const crc = crc32c(bytes.subarray(offset, (offset += length)));
-    if (revisions.at(-1)?.[0] === mainRevision) revisions.at(-1)!.push(crc);
-    else revisions.push([mainRevision, crc]);
+    if (rowCrcsByRevision.at(-1)?.[0] === mainRevision) rowCrcsByRevision.at(-1)!.push(crc);
+    else rowCrcsByRevision.push([mainRevision, crc]);
   }
-  return revisions;
+  return rowCrcsByRevision;
 }
 
 /**
@@ -163,14 +163,14 @@ function listRowChecksums({ bytes, lengths }: RawRows): number[][] {
  */
 const MAX_ROW_CRCS = 256;
 
-function encodeRowCrcs(
+function encodeFirstRowCrcs(
   { after, to, writeTimes }: SegmentDescription,
-  revisions: readonly number[][],
+  rowCrcsByRevision: readonly number[][],
 ): string | undefined {
-  const count = revisions.length;
+  const count = rowCrcsByRevision.length;
   if (count === 0 || count !== to - after || (count > MAX_ROW_CRCS && writeTimes !== '')) return undefined;
   const crcs = Buffer.alloc(4 * count);
-  for (const [index, [, crc]] of revisions.entries()) crcs.writeUInt32LE(crc!, 4 * index);
+  for (const [index, [, crc]] of rowCrcsByRevision.entries()) crcs.writeUInt32LE(crc!, 4 * index);
   return crcs.toString('base64');
 }
 
@@ -191,26 +191,26 @@ interface SegmentParts {
 }
 
 /**
- * @param beginning the object's first bytes, including the header
+ * @param firstBytes the object's first bytes, including the header
  * @throws `object.malformed`, `store.newer-format`
  */
-export function splitSegmentObject(beginning: Uint8Array, name: string): SegmentParts {
-  const epoch = decodeHeader('KLF', beginning, name);
-  const reader = new ByteReader(beginning.subarray(HEADER_BYTES), name);
+export function splitSegmentObject(firstBytes: Uint8Array, name: string): SegmentParts {
+  const epoch = decodeHeader('KLF', firstBytes, name);
+  const reader = new ByteReader(firstBytes.subarray(HEADER_BYTES), name);
   const head = reader.raw(reader.u32());
   return { epoch, head, chunkAt: HEADER_BYTES + reader.position };
 }
 
 /** Returns the offset at which the header ends. @throws `object.malformed`, `store.newer-format` */
-export function findHeaderEnd(beginning: Uint8Array, name: string): number {
-  decodeHeader('KLF', beginning, name);
-  return HEADER_BYTES + 4 + new ByteReader(beginning.subarray(HEADER_BYTES), name).u32();
+export function findHeaderEnd(firstBytes: Uint8Array, name: string): number {
+  decodeHeader('KLF', firstBytes, name);
+  return HEADER_BYTES + 4 + new ByteReader(firstBytes.subarray(HEADER_BYTES), name).u32();
 }
 
 /** @throws `object.rotten`, `object.malformed`, `store.newer-format`, `seal.does-not-open`, `key.epoch` */
-export function openSegment(cluster: Cluster, id: string, bytes: Uint8Array): Segment {
+export function decodeAndVerifySegment(cluster: Cluster, id: string, bytes: Uint8Array): Segment {
   const name = changeLogObjectName(cluster.id, id);
-  const body = verifyChecksumTrailer(bytes, name);
+  const body = verifyAndStripChecksumTrailer(bytes, name);
   const { epoch, head, chunkAt } = splitSegmentObject(body, name);
   const chunk = body.subarray(chunkAt);
   return {
@@ -249,7 +249,7 @@ export function openSegmentHeader(
     format: _format,
     chunk: digest,
     ...fields
-  } = parseJsonKeepingUnknownFields(headerSchema, decompressWithSize(plaintext, name), name);
+  } = parseJsonKeepingUnknownFields(headerSchema, decompressWithSizePrefix(plaintext, name), name);
   return { ...fields, id: getSegmentId(id), epoch, digest };
 }
 

@@ -14,16 +14,16 @@ import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { checkpointsDiffer, checkpointsMatch, compareCheckpoints } from './checkpoints.ts';
 import {
   CLOCK_MARGIN_MS,
-  compareByObservation,
+  compareByObservationTime,
   findEndCheckpoint,
   findStartCheckpoint,
   type HistoryPiece,
-  isObservation,
+  recordsEtcdHistory,
   isSegment,
   getLastRevision,
   listCheckpoints,
   getObservationTimeMs,
-  writtenByMs,
+  getWriteTimeUpperBoundMs,
 } from './history-evidence.ts';
 import { readCheckpoints } from './row-checksums.ts';
 import { type SegmentOutline } from './segment-header-summaries.ts';
@@ -78,16 +78,16 @@ class PieceList {
  * @returns the branches that have a snapshot. Nearly always there is one.
  * @throws StorageError; the signal's reason
  */
-export async function separateForks(
+export async function splitTimelineIntoBranches(
   cluster: Cluster,
   { snapshots, segments }: Branch,
   signal: AbortSignal | undefined,
 ): Promise<Branch[]> {
-  const observations = segments.filter(isObservation);
-  const continuedEnds = new Set(
-    observations.flatMap(({ after, to, before }) => (to > after ? `${after} ${before}` : [])),
+  const historySegments = segments.filter(recordsEtcdHistory);
+  const segmentEndsWithSuccessor = new Set(
+    historySegments.flatMap(({ after, to, before }) => (to > after ? `${after} ${before}` : [])),
   );
-  const overtakenSnapshots = findOvertakenSnapshots(snapshots);
+  const childlessSiblingSnapshots = findChildlessSiblingSnapshots(snapshots);
   const findConflicts = async (list: PieceList, piece: HistoryPiece): Promise<HistoryPiece[]> => {
     const linkedRevision = isSegment(piece)
       ? piece.after
@@ -97,7 +97,7 @@ export async function separateForks(
     );
     const uncomparedSnapshots = isSegment(piece)
       ? []
-      : [...overtakenSnapshots].filter(
+      : [...childlessSiblingSnapshots].filter(
           (each) => each.revision <= piece.revision && list.pieces.includes(each),
         );
     const conflicts = [...earlierPieces, ...uncomparedSnapshots].filter((each) => contradicts(each, piece));
@@ -105,67 +105,74 @@ export async function separateForks(
     // The follower of version 0.2 did not compare etcd with the snapshots that were taken while it was disconnected.
     if (isSegment(piece))
       return piece.connectedAt === undefined
-        ? findDifferingSnapshots(cluster, earlierPieces, piece, signal)
+        ? findSnapshotsDivergingFromSegment(cluster, earlierPieces, piece, signal)
         : [];
     // If a later segment continues a segment, only the later one is compared. Version 0.2 compared snapshots without recording it.
     const uncomparedPieces = earlierPieces.filter(
       (each) =>
         getLastRevision(each) > linkedRevision &&
         (isSegment(each)
-          ? !continuedEnds.has(`${each.to} ${each.lastCrc}`)
+          ? !segmentEndsWithSuccessor.has(`${each.to} ${each.lastCrc}`)
           : piece.etcd.linkedRevision !== undefined),
     );
     for (const uncomparedSnapshot of uncomparedSnapshots)
-      if (uncomparedSnapshot.revision < piece.revision) overtakenSnapshots.delete(uncomparedSnapshot);
+      if (uncomparedSnapshot.revision < piece.revision) childlessSiblingSnapshots.delete(uncomparedSnapshot);
     const comparableSnapshots = uncomparedSnapshots.filter(
       ({ revision }) => revision >= piece.compactRevision,
     );
-    return findDifferingPieces(cluster, piece, [...uncomparedPieces, ...comparableSnapshots], signal);
+    return findPiecesDivergingFromSnapshot(
+      cluster,
+      piece,
+      [...uncomparedPieces, ...comparableSnapshots],
+      signal,
+    );
   };
 
   // The pieces are ordered by a lower bound of their time, so the last one of a list need not be the one that reaches furthest.
-  const findResumedList = async (
+  const findBranchContinuedByPiece = async (
     older: readonly PieceList[],
     piece: HistoryPiece,
   ): Promise<PieceList | undefined> => {
     for (const list of older.toReversed())
-      if (endsBefore(list, piece) && (await findConflicts(list, piece)).length === 0) return list;
+      if (isBranchContinuedByPiece(list, piece) && (await findConflicts(list, piece)).length === 0)
+        return list;
     return undefined;
   };
 
-  const lists = [new PieceList()];
-  for (const piece of [...snapshots, ...observations].sort(compareByObservation)) {
-    const currentList = lists.at(-1)!;
-    const conflicts = await findConflicts(currentList, piece);
-    const resumedList =
-      conflicts.length === 0 ? currentList : await findResumedList(lists.slice(0, -1), piece);
-    if (resumedList !== undefined) lists.push(...lists.splice(lists.indexOf(resumedList.add(piece)), 1));
-    else if (!isSegment(piece)) lists.push(new PieceList().add(piece));
+  const branches = [new PieceList()];
+  for (const piece of [...snapshots, ...historySegments].sort(compareByObservationTime)) {
+    const currentBranch = branches.at(-1)!;
+    const conflicts = await findConflicts(currentBranch, piece);
+    const continuedBranch =
+      conflicts.length === 0 ? currentBranch : await findBranchContinuedByPiece(branches.slice(0, -1), piece);
+    if (continuedBranch !== undefined)
+      branches.push(...branches.splice(branches.indexOf(continuedBranch.add(piece)), 1));
+    else if (!isSegment(piece)) branches.push(new PieceList().add(piece));
     else {
       // Two followers store the same revisions, and the search for conflicts stops at the first of them.
-      const undonePieces = currentList.extract(
+      const undonePieces = currentBranch.extract(
         (each) =>
           conflicts.includes(each) ||
-          isBeyondFork(each, piece) ||
+          extendsPastForkPoint(each, piece) ||
           (getLastRevision(each) === piece.after && contradicts(each, piece)),
       );
-      if (undonePieces.every(isSegment)) currentList.undone.push(...undonePieces);
+      if (undonePieces.every(isSegment)) currentBranch.undone.push(...undonePieces);
       else
-        lists.splice(
+        branches.splice(
           -1,
           0,
           undonePieces.reduce((list, each) => list.add(each), new PieceList()),
         );
-      currentList.add(piece);
+      currentBranch.add(piece);
     }
   }
-  return lists
+  return branches
     .map(({ pieces, undone }): Branch => {
       const members = new Set(pieces);
       return {
         // Within one history, the revision orders snapshots even if the clocks of their hosts were wrong.
         snapshots: snapshots.filter((each) => members.has(each)).sort((a, b) => a.revision - b.revision),
-        segments: segments.filter((each) => members.has(each) || !isObservation(each)),
+        segments: segments.filter((each) => members.has(each) || !recordsEtcdHistory(each)),
         undone: undone.length === 0 ? undefined : undone,
       };
     })
@@ -176,7 +183,7 @@ export async function separateForks(
  * Returns the snapshots that share their parent with another snapshot, as concurrent backups do, and have no child. A
  * later backup compares etcd with only one of the siblings, so its `linkedRevision` proves nothing about the others.
  */
-function findOvertakenSnapshots(snapshots: readonly SnapshotSummary[]): Set<SnapshotSummary> {
+function findChildlessSiblingSnapshots(snapshots: readonly SnapshotSummary[]): Set<SnapshotSummary> {
   const children = Map.groupBy(snapshots, ({ parent }) => parent);
   return new Set(
     snapshots.filter(
@@ -187,7 +194,7 @@ function findOvertakenSnapshots(snapshots: readonly SnapshotSummary[]): Set<Snap
 }
 
 /** Whether a piece continues the last one of a list, as it does when a rollback is undone. */
-function endsBefore({ pieces }: PieceList, piece: HistoryPiece): boolean {
+function isBranchContinuedByPiece({ pieces }: PieceList, piece: HistoryPiece): boolean {
   const lastPiece = pieces.at(-1);
   if (lastPiece === undefined || !isSegment(piece)) return false;
   return (
@@ -196,7 +203,7 @@ function endsBefore({ pieces }: PieceList, piece: HistoryPiece): boolean {
   );
 }
 
-function isBeyondFork(earlier: HistoryPiece, segment: SegmentOutline): boolean {
+function extendsPastForkPoint(earlier: HistoryPiece, segment: SegmentOutline): boolean {
   const end = getLastRevision(earlier);
   return (
     end > segment.after &&
@@ -216,7 +223,8 @@ function contradicts(earlier: HistoryPiece, later: HistoryPiece): boolean {
   // The rows of a corrupt member differ without any rollback.
   if (hasDiverged) return ![earlier, later].some((each) => !isSegment(each) && each.proof === 'mismatch');
   return (
-    sharedRevision < end && findLastTimeBelowRevision(later, end) > writtenByMs(earlier) + CLOCK_MARGIN_MS
+    sharedRevision < end &&
+    findLastTimeBelowRevision(later, end) > getWriteTimeUpperBoundMs(earlier) + CLOCK_MARGIN_MS
   );
 }
 
@@ -231,7 +239,7 @@ function findLastTimeBelowRevision(piece: HistoryPiece, revision: number): numbe
 }
 
 /** Compares a segment with the rows of the earlier snapshots that reach beyond it. */
-async function findDifferingSnapshots(
+async function findSnapshotsDivergingFromSegment(
   cluster: Cluster,
   earlier: readonly HistoryPiece[],
   segment: SegmentOutline,
@@ -241,14 +249,14 @@ async function findDifferingSnapshots(
   for (const earlierPiece of earlier)
     if (
       !isSegment(earlierPiece) &&
-      (await findDifferingPieces(cluster, earlierPiece, [segment], signal)).length > 0
+      (await findPiecesDivergingFromSnapshot(cluster, earlierPiece, [segment], signal)).length > 0
     )
       differingPieces.push(earlierPiece);
   return differingPieces;
 }
 
 /** Compares other pieces with the rows that a snapshot still has of their revisions. */
-async function findDifferingPieces(
+async function findPiecesDivergingFromSnapshot(
   cluster: Cluster,
   snapshot: SnapshotSummary,
   earlier: readonly HistoryPiece[],
@@ -265,8 +273,10 @@ async function findDifferingPieces(
       snapshot.compactRevision,
       new Set(revisions),
     );
-  const rows = await ignoreObjectError(loadCheckpoints(), signal);
-  return rows === undefined
+  const snapshotCheckpoints = await ignoreObjectError(loadCheckpoints(), signal);
+  return snapshotCheckpoints === undefined
     ? []
-    : comparablePieces.filter((each) => compareCheckpoints(listCheckpoints(each), rows).hasDiverged);
+    : comparablePieces.filter(
+        (each) => compareCheckpoints(listCheckpoints(each), snapshotCheckpoints).hasDiverged,
+      );
 }

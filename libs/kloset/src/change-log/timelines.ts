@@ -7,8 +7,7 @@
  * Invariants:
  * - Every snapshot is in exactly one timeline, and every segment in at most one.
  * - Snapshots and segments with different cluster ids or recorded timeline numbers are never in one timeline. Those
- *   with the same id and number are separated too if they
- *   contradict each other (see timeline-forks.ts).
+ *   with the same id and number are separated too if they contradict each other (see timeline-forks.ts).
  * - Objects from version 0.1 have no number. Their timeline is derived from their rows (see derived-timelines.ts). Number 1 continues
  *   the last derived timeline.
  */
@@ -17,7 +16,7 @@ import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
 import { deriveTimelines, type TimelineDraft } from './derived-timelines.ts';
 import { type SkippedObject } from './segment-headers.ts';
-import { type Branch, separateForks } from './timeline-forks.ts';
+import { type Branch, splitTimelineIntoBranches } from './timeline-forks.ts';
 import { readSegmentOutlines, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
 
 /** One history of a cluster. A timeline has at least one snapshot. */
@@ -37,7 +36,7 @@ export async function readTimelines(
   snapshots: readonly SnapshotSummary[],
   signal?: AbortSignal,
 ): Promise<readonly Timeline[]> {
-  return (await readHistory(cluster, snapshots, signal)).timelines;
+  return (await readTimelinesAndAllSegments(cluster, snapshots, signal)).timelines;
 }
 
 /** The timelines of a cluster, and the parts of its change log that belong to none. */
@@ -53,7 +52,7 @@ export interface StoredHistory {
  *
  * @param sinceMs reads the change log from this time on, if it is before the oldest snapshot
  */
-export async function readHistory(
+export async function readTimelinesAndAllSegments(
   cluster: Cluster,
   snapshots: readonly SnapshotSummary[],
   signal?: AbortSignal,
@@ -88,19 +87,21 @@ async function groupIntoTimelines(
 ): Promise<readonly Timeline[]> {
   const unnumberedSegments = segments.filter(({ timeline }) => timeline === undefined);
   const drafts = await deriveTimelines(cluster, snapshots, unnumberedSegments, signal);
-  const findDraft = ({ etcdCluster, timeline }: SegmentOutline): TimelineDraft | undefined => {
+  const findTimelineOfSegment = ({ etcdCluster, timeline }: SegmentOutline): TimelineDraft | undefined => {
     const clusterDrafts = drafts.filter((draft) => draft.etcdCluster === etcdCluster);
     const derivedTimeline =
       timeline === 1 ? clusterDrafts.findLast(({ number }) => number === undefined) : undefined;
     return clusterDrafts.findLast(({ number }) => number === timeline) ?? derivedTimeline;
   };
   for (const segment of segments)
-    if (segment.timeline !== undefined) findDraft(segment)?.segments.push(segment);
+    if (segment.timeline !== undefined) findTimelineOfSegment(segment)?.segments.push(segment);
   const branches: (Branch & Pick<TimelineDraft, 'number'>)[] = [];
   for (const draft of drafts) {
-    const isRecorded =
+    const hasRecordedTimelineNumber =
       draft.number !== undefined || draft.segments.some(({ timeline }) => timeline !== undefined);
-    for (const branch of isRecorded ? await separateForks(cluster, draft, signal) : [draft])
+    for (const branch of hasRecordedTimelineNumber
+      ? await splitTimelineIntoBranches(cluster, draft, signal)
+      : [draft])
       branches.push({ ...branch, number: draft.number });
   }
   const positions = new Map(snapshots.map((each, index) => [each, index]));
@@ -115,7 +116,7 @@ async function groupIntoTimelines(
  *
  * @throws StorageError; the signal's reason
  */
-export async function readSegmentsAfter(
+export async function readSegmentsAfterSnapshot(
   cluster: Cluster,
   base: SnapshotSummary,
   signal?: AbortSignal,
@@ -123,11 +124,11 @@ export async function readSegmentsAfter(
   const { clusterId, timeline } = base.etcd;
   if (clusterId === undefined) return [];
   const allSegments = await readSegmentOutlines(cluster, new Date(base.time), signal);
-  const clusterTimelines = allSegments.filter(({ etcdCluster }) => etcdCluster === clusterId);
-  if (clusterTimelines.length === 0) return clusterTimelines;
-  if (timeline !== undefined && clusterTimelines.every((segment) => segment.timeline !== undefined)) {
-    const segments = clusterTimelines.filter((segment) => segment.timeline === timeline);
-    const [branch] = await separateForks(cluster, { snapshots: [base], segments }, signal);
+  const clusterSegments = allSegments.filter(({ etcdCluster }) => etcdCluster === clusterId);
+  if (clusterSegments.length === 0) return clusterSegments;
+  if (timeline !== undefined && clusterSegments.every((segment) => segment.timeline !== undefined)) {
+    const segments = clusterSegments.filter((segment) => segment.timeline === timeline);
+    const [branch] = await splitTimelineIntoBranches(cluster, { snapshots: [base], segments }, signal);
     if (branch?.segments.length === segments.length) return segments;
   }
   // The other snapshots decide which segments belong to this one, as they do in the catalog.

@@ -1,17 +1,17 @@
 /* Decides which periods get a header index, and writes them. A writer key or a maintenance key is enough. */
 import { mapConcurrently } from '@etcd-kloset/timing';
-import { type Cluster, readPlainRecord } from '../cluster/cluster-folder.ts';
+import { type Cluster, readRecordWithoutDecrypting } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { type IndexPeriod, parseIndexPeriod } from '../format/change-log-names.ts';
-import { isJoinedId, snapshotName, parseIdTime } from '../format/object-names.ts';
+import { isMergedObjectId, snapshotRecordName, parseIdTime } from '../format/object-names.ts';
 import {
   containsPeriod,
   type HeaderIndex,
   type IndexedSummary,
   type IndexEntry,
-  putHeaderIndex,
+  putHeaderIndexIfItFits,
   readCurrentIndexes,
-  selectCurrentIndexes,
+  withoutSupersededIndexes,
   toIndexEntry,
 } from './header-index.ts';
 import { type ListedSegment, listHeaderIndexes, listSegmentObjects } from './list-change-log.ts';
@@ -36,7 +36,7 @@ const READS_AT_ONCE = 8;
 type Source = 'indexes' | 'objects';
 
 /** Returns the longest period that includes a time and has ended. Periods begin at multiples of their length. */
-function findEndedPeriod(timeMs: number, nowMs: number): IndexPeriod | undefined {
+function findLongestEndedPeriod(timeMs: number, nowMs: number): IndexPeriod | undefined {
   return PERIODS_MS.map((lengthMs) => {
     const fromMs = timeMs - (timeMs % lengthMs);
     return { fromMs, untilMs: fromMs + lengthMs };
@@ -54,7 +54,7 @@ export async function indexNewPeriods(cluster: Cluster, nowMs: number, signal?: 
   const indexedUntilMs = indexes
     .map(({ id }) => parseIndexPeriod(id).untilMs)
     .reduce((latest, untilMs) => (untilMs <= nowMs ? Math.max(latest, untilMs) : latest), earliestMs);
-  const firstPeriod = findEndedPeriod(indexedUntilMs, nowMs);
+  const firstPeriod = findLongestEndedPeriod(indexedUntilMs, nowMs);
   if (firstPeriod !== undefined)
     await writeIndexes(cluster, indexes, firstPeriod.fromMs, nowMs, 'indexes', signal);
 }
@@ -77,25 +77,25 @@ async function writeIndexes(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const objects = await listSegmentObjects(cluster, { sinceMs, signal });
-  let snapshots: readonly string[] | undefined;
+  let allSnapshotIds: readonly string[] | undefined;
   for (const [fromMs, periodObjects] of Map.groupBy(
     objects,
-    ({ id }) => findEndedPeriod(+parseIdTime(id), nowMs)?.fromMs,
+    ({ id }) => findLongestEndedPeriod(+parseIdTime(id), nowMs)?.fromMs,
   )) {
     if (
       fromMs === undefined ||
-      periodObjects.length < (periodObjects.some(({ id }) => isJoinedId(id)) ? 2 : MIN_HEADERS)
+      periodObjects.length < (periodObjects.some(({ id }) => isMergedObjectId(id)) ? 2 : MIN_HEADERS)
     )
       continue;
-    const period = findEndedPeriod(fromMs, nowMs)!;
-    snapshots ??= await listIds(cluster.store, snapshotName(cluster.id, ''), signal);
-    const periodSnapshots = snapshots.filter(
+    const period = findLongestEndedPeriod(fromMs, nowMs)!;
+    allSnapshotIds ??= await listIds(cluster.store, snapshotRecordName(cluster.id, ''), signal);
+    const periodSnapshotIds = allSnapshotIds.filter(
       (id) => fromMs <= +parseIdTime(id) && +parseIdTime(id) < period.untilMs,
     );
     const indexesInPeriod = indexes.filter(({ id }) => containsPeriod(period, parseIndexPeriod(id)));
     await writeIndexIfStale(
       cluster,
-      { period, objects: periodObjects, snapshotIds: periodSnapshots },
+      { period, objects: periodObjects, snapshotIds: periodSnapshotIds },
       indexesInPeriod,
       source,
       signal,
@@ -121,23 +121,23 @@ async function writeIndexIfStale(
   const indexes = (await readCurrentIndexes(cluster, listed, signal)).filter(
     ({ epoch }) => epoch >= cluster.ring.epoch,
   );
-  const collectedEntries = await collectEntries(cluster, content, indexes, signal);
-  if (collectedEntries.entries.reduce((sum, { segments }) => sum + segments.length, 0) < MIN_HEADERS) return;
+  const indexContent = await collectIndexContent(cluster, content, indexes, signal);
+  if (indexContent.entries.reduce((sum, { segments }) => sum + segments.length, 0) < MIN_HEADERS) return;
   const [index] = indexes;
   const isUpToDate =
     indexes.length === 1 &&
-    selectCurrentIndexes(listed).every(({ id }) => containsPeriod(parseIndexPeriod(id), period)) &&
-    collectedEntries.entries.every(({ id, size }) => index!.objects.get(id)?.size === size) &&
-    collectedEntries.snapshots.every(({ id }) => index!.snapshots.some((each) => each.id === id));
+    withoutSupersededIndexes(listed).every(({ id }) => containsPeriod(parseIndexPeriod(id), period)) &&
+    indexContent.entries.every(({ id, size }) => index!.objects.get(id)?.size === size) &&
+    indexContent.snapshots.every(({ id }) => index!.snapshots.some((each) => each.id === id));
   if (isUpToDate) return;
   const { entries, snapshots } =
     source === 'objects' && indexes.length > 0
-      ? await collectEntries(cluster, content, [], signal)
-      : collectedEntries;
-  await putHeaderIndex(cluster, period, entries, snapshots, signal);
+      ? await collectIndexContent(cluster, content, [], signal)
+      : indexContent;
+  await putHeaderIndexIfItFits(cluster, period, entries, snapshots, signal);
 }
 
-async function collectEntries(
+async function collectIndexContent(
   cluster: Cluster,
   { objects, snapshotIds }: PeriodContent,
   indexes: readonly HeaderIndex[],
@@ -149,12 +149,15 @@ async function collectEntries(
   const indexedSnapshots = new Map(
     indexes.flatMap(({ snapshots }) => snapshots.map((each) => [each.id, each])),
   );
-  const readSummary = async (id: string): Promise<IndexedSummary[]> => {
+  const readEncryptedSummary = async (id: string): Promise<IndexedSummary[]> => {
     if (indexedSnapshots.has(id)) return [indexedSnapshots.get(id)!];
-    const record = await ignoreObjectError(readPlainRecord(cluster, id), signal);
+    const record = await ignoreObjectError(readRecordWithoutDecrypting(cluster, id), signal);
     return record === undefined
       ? []
       : [{ id, epoch: record.epoch, summary: Buffer.from(record.encryptedSummary).toString('base64') }];
   };
-  return { entries, snapshots: (await mapConcurrently(snapshotIds, READS_AT_ONCE, readSummary)).flat() };
+  return {
+    entries,
+    snapshots: (await mapConcurrently(snapshotIds, READS_AT_ONCE, readEncryptedSummary)).flat(),
+  };
 }

@@ -33,7 +33,10 @@ export function keepLastPerInterval(times: readonly WriteTime[], stepMs: number)
 }
 
 /** Returns the encoded write times of a segment. Version 0.1 recorded only seconds, so the end of the second is the bound. */
-export function readWriteTimes({ writeTimes, times }: Pick<SegmentHeader, 'writeTimes' | 'times'>): string {
+export function getEncodedWriteTimes({
+  writeTimes,
+  times,
+}: Pick<SegmentHeader, 'writeTimes' | 'times'>): string {
   if (writeTimes !== undefined) return writeTimes;
   let latestTime = 0;
   const sortedTimes = times.toSorted(([a], [b]) => a - b);
@@ -57,9 +60,9 @@ export function decodeWriteTimes(encoded: string, untilMs = Infinity): readonly 
 
 /** When the follower received the last revision of a segment. A segment's id carries that time. */
 export function getLastReceivedMs({ id, times }: Pick<SegmentHeader, 'id' | 'times'>): number {
-  const fromId = parseIdTime(id).getTime();
+  const idTimeMs = parseIdTime(id).getTime();
   const lastWriteSecond = times.at(-1)?.[1];
-  return lastWriteSecond === undefined || Math.floor(fromId / 1000) === lastWriteSecond
-    ? fromId
+  return lastWriteSecond === undefined || Math.floor(idTimeMs / 1000) === lastWriteSecond
+    ? idTimeMs
     : lastWriteSecond * 1000 + 999;
 }

@@ -13,16 +13,16 @@ import {
   type RevisionSpan,
   type SnapshotExtent,
 } from '../change-log/change-log-holes.ts';
-import { isObservation } from '../change-log/history-evidence.ts';
-import { decodeValidHeaders, readHeadersOfObject } from '../change-log/object-headers.ts';
+import { recordsEtcdHistory } from '../change-log/history-evidence.ts';
+import { decodeUnrevokedHeaders, readHeadersOfObject } from '../change-log/object-headers.ts';
 import { digestIndexEntry, toIndexEntry } from '../change-log/header-index.ts';
 import { listAllChangeLogObjects, type ListedSegment } from '../change-log/list-change-log.ts';
 import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
 import { getObjectMagic, sortUniqueById } from '../change-log/segment-objects.ts';
-import { openSegments, readRowsOfSegments } from '../change-log/segment-rows.ts';
+import { decodeAndVerifySegments, readChunksOfSegments } from '../change-log/segment-rows.ts';
 import { checkSmallObjects } from './check-objects.ts';
-import { addFinding, type ClusterCheck, tryDecrypt } from './cluster-check-state.ts';
-import { catchFinding, isFinding } from './findings.ts';
+import { addFinding, type ClusterCheck, decryptUnlessKeyTooOld } from './cluster-check-state.ts';
+import { catchErrorAsFinding, isFinding } from './findings.ts';
 import { listDeletedSegments } from './list-store-contents.ts';
 import { checkHeaderIndexes } from './check-header-indexes.ts';
 import { isIndexId } from '../format/change-log-names.ts';
@@ -46,7 +46,7 @@ export async function checkChangeLog(
   const { id, cluster, storage, options, report } = check;
   const clusterLocation = { store: { storage, id: '', created: '' }, id };
   const existingObjects =
-    listed ?? (await catchFinding(() => listAllChangeLogObjects(clusterLocation, options.signal)));
+    listed ?? (await catchErrorAsFinding(() => listAllChangeLogObjects(clusterLocation, options.signal)));
   if (isFinding(existingObjects)) {
     report.warnings.push(`the change log could not be listed: ${existingObjects.found.message}`);
     return [];
@@ -55,35 +55,37 @@ export async function checkChangeLog(
   const allObjects = sortUniqueById([...existingObjects, ...deletedSegments]);
   // Damage notes do not name change-log objects, so a repair reads them all.
   const readsAll =
-    options.reads === 'noted' || (allObjects.length > 0 && (await mayHaveHole(check, snapshots)));
+    options.reads === 'noted' ||
+    (allObjects.length > 0 && (await partialCheckSuspectsHole(check, snapshots)));
   // A partial check selects segments by the random suffix of their id, which is evenly distributed like a digest.
-  const dueObjects = allObjects.filter(
+  const objectsToRead = allObjects.filter(
     (each) => readsAll || deletedSegments.has(each) || check.isDue(getIdSuffix(each.id)),
   );
-  const isDue = new Set(dueObjects);
-  for (const listedObject of allObjects) if (!isDue.has(listedObject)) report.passed(listedObject.size);
+  const objectsToReadSet = new Set(objectsToRead);
+  for (const listedObject of allObjects)
+    if (!objectsToReadSet.has(listedObject)) report.passed(listedObject.size);
   const segments: CheckedSegment[] = [];
-  const listedAs = new Map(dueObjects.map((each) => [each.id, each]));
-  let ignoredCount = 0;
-  const indexes = dueObjects.filter((each) => isIndexId(each.id));
-  const segmentObjects = dueObjects.filter((each) => !isIndexId(each.id));
-  const digests = new Map<string, string>();
-  const checkSegmentsOfObject = (each: string, bytes: Buffer): void => {
+  const listedObjectsById = new Map(objectsToRead.map((each) => [each.id, each]));
+  let revokedKeyObjectCount = 0;
+  const indexes = objectsToRead.filter((each) => isIndexId(each.id));
+  const segmentObjects = objectsToRead.filter((each) => !isIndexId(each.id));
+  const indexEntryDigests = new Map<string, string>();
+  const checkSegmentsOfObject = (objectId: string, bytes: Buffer): void => {
     if (cluster === undefined) return;
-    tryDecrypt(check, () => {
-      const openedSegments = openSegments(cluster, each, bytes);
+    decryptUnlessKeyTooOld(check, () => {
+      const openedSegments = decodeAndVerifySegments(cluster, objectId, bytes);
       if (options.readData === true)
         for (const openedSegment of openedSegments) requireDecodableSegmentRows(cluster, openedSegment);
-      const validHeaders = decodeValidHeaders(cluster, listedAs.get(each)!, bytes);
+      const validHeaders = decodeUnrevokedHeaders(cluster, listedObjectsById.get(objectId)!, bytes);
       if (indexes.length > 0 && validHeaders.length === openedSegments.length) {
         const entry = toIndexEntry(
-          listedAs.get(each)!,
-          decodeHeader(getObjectMagic(each), bytes, each),
+          listedObjectsById.get(objectId)!,
+          decodeHeader(getObjectMagic(objectId), bytes, objectId),
           validHeaders,
         );
-        digests.set(`${entry.id} ${entry.size}`, digestIndexEntry(entry));
+        indexEntryDigests.set(`${entry.id} ${entry.size}`, digestIndexEntry(entry));
       }
-      if (validHeaders.length < openedSegments.length) ignoredCount++;
+      if (validHeaders.length < openedSegments.length) revokedKeyObjectCount++;
       const validIds = new Set(validHeaders.map((header) => header.id));
       for (const header of openedSegments)
         segments.push({ ...toCheckedSegment(header), isIgnored: !validIds.has(header.id) });
@@ -93,15 +95,15 @@ export async function checkChangeLog(
     const names = new Map(objects.map((each) => [each.id, changeLogObjectName(id, each.id)]));
     await checkSmallObjects(check, magic, names, checkSegmentsOfObject, SEGMENT_BYTES.most);
   }
-  await checkHeaderIndexes(check, indexes, digests);
+  await checkHeaderIndexes(check, indexes, indexEntryDigests);
   if (cluster === undefined) {
     if (segmentObjects.length > 0)
       report.warnings.push(`only a check with a key finds missing change-log segments of cluster ${id}`);
     return [];
   }
-  if (ignoredCount > 0)
+  if (revokedKeyObjectCount > 0)
     report.warnings.push(
-      `${plural(ignoredCount, 'change-log object')} of cluster ${id} arrived after a key rotation with the old key, so restores ignore them. ` +
+      `${plural(revokedKeyObjectCount, 'change-log object')} of cluster ${id} arrived after a key rotation with the old key, so restores ignore them. ` +
         'If this store is a copy, prune its source and copy again. Otherwise give the follower a new key.',
     );
   const damagedObjects = segmentObjects.filter(
@@ -112,7 +114,7 @@ export async function checkChangeLog(
     damagedObjects,
     options.signal,
   );
-  if (dueObjects.length === allObjects.length)
+  if (objectsToRead.length === allObjects.length)
     await reportHolesAndGaps(check, [...segments, ...segmentsInDamagedObjects], snapshots, existingObjects);
   return segmentsInDamagedObjects.filter(({ isCorrupt }) => isCorrupt).map(({ digest }) => digest);
 }
@@ -121,7 +123,7 @@ export async function checkChangeLog(
  * A partial check reads only some objects, which cannot reveal a missing segment. It therefore looks for holes in the
  * indexed headers.
  */
-async function mayHaveHole(
+async function partialCheckSuspectsHole(
   { cluster, options: { reads, signal } }: ClusterCheck,
   snapshots: readonly SnapshotExtent[],
 ): Promise<boolean> {
@@ -147,7 +149,7 @@ async function readSegmentsOfDamagedObjects(
   const checkedSegments: (CheckedSegment & { readonly isCorrupt: boolean })[] = [];
   for (const object of objects) {
     const headers = (await ignoreObjectError(readHeadersOfObject(cluster, object, signal), signal)) ?? [];
-    for await (const { head, chunk } of readRowsOfSegments(cluster, headers, signal))
+    for await (const { head, chunk } of readChunksOfSegments(cluster, headers, signal))
       checkedSegments.push({ ...toCheckedSegment(head), isCorrupt: chunk === undefined });
   }
   return checkedSegments;
@@ -164,12 +166,12 @@ async function reportHolesAndGaps(
   // A prune may have deleted or merged objects while they were read.
   const currentObjects =
     holes.length === 0 ? listed : await listAllChangeLogObjects(cluster!, options.signal);
-  const names = new Set(currentObjects.map((each) => getSegmentId(each.id)));
-  const isUnchanged = listed.every((each) => names.has(getSegmentId(each.id)));
-  for (const hole of isUnchanged ? holes : []) {
+  const existingSegmentIds = new Set(currentObjects.map((each) => getSegmentId(each.id)));
+  const allListedStillExist = listed.every((each) => existingSegmentIds.has(getSegmentId(each.id)));
+  for (const hole of allListedStillExist ? holes : []) {
     const { id: nextId, previous } = hole.next;
     // If the preceding segment's object exists, it has already been reported as corrupt.
-    if (previous !== undefined && names.has(previous)) continue;
+    if (previous !== undefined && existingSegmentIds.has(previous)) continue;
     const object = changeLogObjectName(id, previous ?? nextId);
     const message = `The change log has lost ${formatRevisionSpan(hole)}: the segment before ${nextId} is missing.`;
     addFinding(check, object, { problem: 'missing', message });
@@ -178,7 +180,7 @@ async function reportHolesAndGaps(
     if (retraction !== undefined && isIgnored !== true)
       report.gaps.push({ cluster: id, after: retraction[0], to: retraction[1] - 1 });
   for (const gap of findGaps(
-    segments.filter((each) => isObservation(each) && each.isIgnored !== true),
+    segments.filter((each) => recordsEtcdHistory(each) && each.isIgnored !== true),
     snapshots,
   ))
     if (!holes.some(({ after }) => after === gap.after)) report.gaps.push({ cluster: id, ...gap });

@@ -8,20 +8,20 @@ import {
   deletionListName,
   type MarkerKind,
   markerName,
-  noteName,
+  damageNoteName,
   parseObjectName,
-  snapshotName,
+  snapshotRecordName,
 } from '../format/object-names.ts';
 import { type PlainRecord } from '../objects/snapshot-record.ts';
 import { type Cluster, listClusterObjects, MAX_DELETION_LIST_BYTES } from '../cluster/cluster-folder.ts';
 import { decryptClusterName } from '../cluster/cluster-config.ts';
-import { detectLateArrival } from '../keys/late-writes-with-retired-keys.ts';
-import { parseLoss } from '../damage/snapshot-losses.ts';
+import { classifyRetiredKeyWrite } from '../keys/late-writes-with-retired-keys.ts';
+import { parseIncompleteMarker } from '../damage/snapshot-losses.ts';
 import { decryptMarker } from '../markers/markers.ts';
-import { MAX_NOTED_OBJECTS, decryptNote, putDamageNote } from '../damage/damage-notes.ts';
+import { MAX_NOTED_OBJECTS, decryptDamageNote, putDamageNote } from '../damage/damage-notes.ts';
 import {
   readUnverifiedReplacements,
-  readReplacements,
+  readActiveReplacements,
   type Replacement,
   findReplacement,
   findStillLostChunks,
@@ -35,24 +35,29 @@ import {
 import { checkRootCopies } from './check-root-files.ts';
 import { type SnapshotExtent } from '../change-log/change-log-holes.ts';
 import { checkChangeLog } from './check-change-log.ts';
-import { checkDigests, checkSmallObjects } from './check-objects.ts';
+import { checkChunkOrTableDigests, checkSmallObjects } from './check-objects.ts';
 import { checkSnapshotMap, checkRecords, decryptSummaryAndEffectiveMap } from './check-records.ts';
 import {
   FULL_SHARE,
   type CheckedCluster,
-  isInReadShare,
+  isDigestInReadRange,
   readLastCheckReport,
   EMPTY_SHARE,
   putCheckReport,
   type ReadProgress,
-  addShareToReadProgress,
+  addDigestRangeToReadProgress,
   type Share,
-  shareToRead,
+  computeDigestRangeToRead,
 } from './check-reports.ts';
 import { checkSnapshots } from './check-snapshots.ts';
 import { type CheckOptions, type CheckProblem, type ProblemKind } from './check-types.ts';
 import { createTableSectionComparator, createChunkVerifier } from './verify-chunks.ts';
-import { type ClusterCheck, addFinding, tryDecrypt, collectProblems } from './cluster-check-state.ts';
+import {
+  type ClusterCheck,
+  addFinding,
+  decryptUnlessKeyTooOld,
+  collectProblems,
+} from './cluster-check-state.ts';
 import { createNeededObjectIndex } from './needed-objects.ts';
 import { type Survey, withDeletedObjects } from './list-store-contents.ts';
 import { type Report } from './findings.ts';
@@ -78,10 +83,13 @@ export async function checkCluster(
     removed,
   );
   const now = options.now?.() ?? new Date();
-  const isReported = options.report === true && cluster !== undefined && cluster.ring.role !== 'writer';
+  const shouldStoreReport =
+    options.report === true && cluster !== undefined && cluster.ring.role !== 'writer';
   // A check that writes no report must ignore earlier reports, or it would read the same share every time.
-  const lastReport = isReported ? await readLastCheckReport(cluster, listing.markers.report) : undefined;
-  const share = chooseShareToRead(options.reads, now, lastReport?.share);
+  const lastReport = shouldStoreReport
+    ? await readLastCheckReport(cluster, listing.markers.report)
+    : undefined;
+  const share = chooseDigestRangeToRead(options.reads, now, lastReport?.share);
   const knownDamage: KnownDamage = {
     damaged: new Set(),
     replacements: new Map(),
@@ -99,7 +107,7 @@ export async function checkCluster(
     isDue: (digest) =>
       options.reads === 'noted'
         ? knownDamage.damaged.has(digest) || knownDamage.lost.has(digest)
-        : isInReadShare(share, digest),
+        : isDigestInReadRange(share, digest),
     removed,
     needs: createNeededObjectIndex(),
     findings: new Map(),
@@ -113,7 +121,7 @@ export async function checkCluster(
   await checkMetadataObjects(check, knownDamage);
   const snapshotExtents =
     cluster === undefined ? await checkWithoutKey(check) : await checkWithKey(check, cluster);
-  const corruptSegments = await checkChangeLog(
+  const corruptSegmentDigests = await checkChangeLog(
     check,
     changeLogs && (changeLogs.get(id) ?? []),
     snapshotExtents,
@@ -128,22 +136,22 @@ export async function checkCluster(
   report.problems.push(...problems);
   report.known.push(...knownLosses);
   report.incomplete.push(...incompleteSnapshots.map((snapshot) => ({ cluster: id, snapshot })));
-  countOrphans(check);
+  addOrphanCountsToReport(check);
   if (cluster === undefined) return;
-  await writeDamageNotes(check, cluster, allProblems, knownDamage.damaged, corruptSegments);
-  if (!isReported) return;
-  const checkedCluster: CheckedCluster = {
+  await writeDamageNotes(check, cluster, allProblems, knownDamage.damaged, corruptSegmentDigests);
+  if (!shouldStoreReport) return;
+  const clusterResult: CheckedCluster = {
     problems,
     snapshots: report.snapshots.length - initialCounts.snapshots,
     incomplete: incompleteSnapshots.length,
-    read: subtractAmounts(report.done, initialCounts.done),
-    frozen: subtractAmounts(report.left, initialCounts.left),
+    read: subtractObjectAndByteCounts(report.done, initialCounts.done),
+    frozen: subtractObjectAndByteCounts(report.left, initialCounts.left),
     rows: options.readData === true,
     changeLog: options.changeLogResults?.get(cluster.id),
-    share: share.width === 0 ? undefined : addShareToReadProgress(share, now, lastReport?.share),
+    share: share.width === 0 ? undefined : addDigestRangeToReadProgress(share, now, lastReport?.share),
   };
   try {
-    await putCheckReport(cluster, checkedCluster, lastReport, listing, now);
+    await putCheckReport(cluster, clusterResult, lastReport, listing, now);
   } catch (error) {
     if (!isStorageError(error) && !(error instanceof KlosetStoreError)) throw error;
     report.warnings.push(`the report of this check could not be written: ${error.message}`);
@@ -161,12 +169,16 @@ interface KnownDamage {
   readonly lost: Set<string>;
 }
 
-function chooseShareToRead(reads: CheckOptions['reads'], now: Date, before: ReadProgress | undefined): Share {
-  if (typeof reads === 'object') return shareToRead(reads.allWithinMs, now, before);
+function chooseDigestRangeToRead(
+  reads: CheckOptions['reads'],
+  now: Date,
+  previousProgress: ReadProgress | undefined,
+): Share {
+  if (typeof reads === 'object') return computeDigestRangeToRead(reads.allWithinMs, now, previousProgress);
   return reads === undefined || reads === 'all' ? FULL_SHARE : EMPTY_SHARE;
 }
 
-function subtractAmounts<Of extends { readonly objects: number; readonly bytes: number }>(
+function subtractObjectAndByteCounts<Of extends { readonly objects: number; readonly bytes: number }>(
   now: Of,
   before: Of,
 ) {
@@ -178,14 +190,15 @@ function subtractAmounts<Of extends { readonly objects: number; readonly bytes: 
  */
 async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamage): Promise<void> {
   const { id, listing, cluster, options } = check;
-  const notes = new Map(listing.notes.map((each) => [each, noteName(id, each)]));
+  const notes = new Map(listing.notes.map((each) => [each, damageNoteName(id, each)]));
   await checkSmallObjects(check, 'KLN', notes, (each, bytes) => {
-    const decryptedNote = cluster && tryDecrypt(check, () => decryptNote(cluster, each, bytes));
+    const decryptedNote =
+      cluster && decryptUnlessKeyTooOld(check, () => decryptDamageNote(cluster, each, bytes));
     for (const digest of decryptedNote?.objects ?? []) knownDamage.damaged.add(digest);
   });
   const configs = new Map(listing.configs.map((each) => [each, clusterConfigObjectName(id, Number(each))]));
   await checkSmallObjects(check, 'KLG', configs, (each, bytes) => {
-    if (cluster !== undefined) tryDecrypt(check, () => decryptClusterName(cluster, each, bytes));
+    if (cluster !== undefined) decryptUnlessKeyTooOld(check, () => decryptClusterName(cluster, each, bytes));
   });
   const deletionLists = new Map(
     [...listing.deletionLists.keys()].map((each) => [each, deletionListName(id, each)]),
@@ -199,17 +212,17 @@ async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamag
     await checkSmallObjects(check, 'KLM', names, (each, bytes) => {
       const marker =
         cluster !== undefined
-          ? tryDecrypt(check, () => decryptMarker(cluster, kind, each, bytes))
+          ? decryptUnlessKeyTooOld(check, () => decryptMarker(cluster, kind, each, bytes))
           : undefined;
       if (marker !== undefined && kind === 'incomplete')
-        knownDamage.incomplete.set(each, new Set(parseLoss(marker)?.objects));
+        knownDamage.incomplete.set(each, new Set(parseIncompleteMarker(marker)?.objects));
     });
   }
   const clusterLocation = cluster ?? { store: { storage: check.storage, id: '', created: '' }, id };
   const { replaced: replacedDigests } = listing.markers;
   const replacements =
     cluster !== undefined
-      ? await readReplacements(cluster, replacedDigests)
+      ? await readActiveReplacements(cluster, replacedDigests)
       : replacedDigests.length > 0
         ? await readUnverifiedReplacements(clusterLocation, options.signal)
         : [];
@@ -228,8 +241,8 @@ async function checkWithoutKey(check: ClusterCheck): Promise<readonly SnapshotEx
     () => undefined,
     () => undefined,
   );
-  await checkDigests(check, 'table', () => undefined);
-  await checkDigests(check, 'chunk', () => undefined);
+  await checkChunkOrTableDigests(check, 'table', () => undefined);
+  await checkChunkOrTableDigests(check, 'chunk', () => undefined);
   return [];
 }
 
@@ -241,7 +254,7 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
     check,
     (snapshot, record) => decryptSummaryAndEffectiveMap(check, cluster, snapshot, record),
     (snapshot, record, content) => {
-      reportRetiredKey(check, cluster, snapshot, record);
+      reportIfMadeWithRetiredKey(check, cluster, snapshot, record);
       checkSnapshotMap(check, snapshot, record, content, claims);
       if (content === undefined) return;
       const { id, etcd, encoding, compactRevision, revision } = content.summary;
@@ -255,7 +268,7 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
     },
   );
   for (const { chunk, snapshot } of claims.contradictions) {
-    const name = snapshotName(check.id, snapshot);
+    const name = snapshotRecordName(check.id, snapshot);
     addFinding(check, name, {
       problem: 'inconsistent',
       message: `${name} and an older record disagree about whether the chunk ${chunk} holds rows or blocks.`,
@@ -264,35 +277,41 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
   const { places, checkTable } = createTableChecker(check, cluster, claims);
   const { readData = false, reads = 'all' } = check.options;
   // Verifying a chunk's rows needs its table, even if this partial check would otherwise skip the table.
-  const isWanted = (table: string): boolean =>
+  const shouldReadTable = (table: string): boolean =>
     check.isDue(table) || (readData && claims.ofTable(table).some(({ digest }) => check.isDue(digest)));
-  await checkDigests(check, 'table', checkTable, undefined, isWanted);
+  await checkChunkOrTableDigests(check, 'table', checkTable, undefined, shouldReadTable);
   await reportRecordsContradictingTables(check, cluster, claims);
   if (!readData) {
     for (const chunk of places.keys()) reportTableDisagreement(check, places, chunk);
-    await checkDigests(check, 'chunk', () => undefined);
+    await checkChunkOrTableDigests(check, 'chunk', () => undefined);
     return snapshotExtents;
   }
   const temporaryFolder = check.options.temporaryFolder ?? tmpdir();
-  const data = createChunkVerifier(check, cluster, claims, places, temporaryFolder);
+  const chunkVerifier = createChunkVerifier(check, cluster, claims, places, temporaryFolder);
   try {
-    await checkDigests(check, 'chunk', (chunk) => data.verify(chunk), createTableSectionComparator(places));
-    data.reportUnreadDisagreements();
-    if (reads === 'all') await checkSnapshots(check, cluster, data, temporaryFolder);
+    await checkChunkOrTableDigests(
+      check,
+      'chunk',
+      (chunk) => chunkVerifier.verify(chunk),
+      createTableSectionComparator(places),
+    );
+    chunkVerifier.reportUnreadDisagreements();
+    if (reads === 'all') await checkSnapshots(check, cluster, chunkVerifier, temporaryFolder);
   } finally {
-    data.keys.close();
+    chunkVerifier.keys.close();
   }
   return snapshotExtents;
 }
 
-function reportRetiredKey(
+function reportIfMadeWithRetiredKey(
   check: ClusterCheck,
   { ring }: Cluster,
   snapshot: string,
   { epoch }: PlainRecord,
 ): void {
-  if (detectLateArrival(ring, epoch, snapshot, check.listing.arrivals.get(snapshot)) !== 'after') return;
-  const name = snapshotName(check.id, snapshot);
+  if (classifyRetiredKeyWrite(ring, epoch, snapshot, check.listing.arrivals.get(snapshot)) !== 'after')
+    return;
+  const name = snapshotRecordName(check.id, snapshot);
   addFinding(check, name, {
     problem: 'ended-keys',
     message:
@@ -313,7 +332,7 @@ async function dropProblemsOfPrunedSnapshots(
   for await (const { name } of storage.list(`${clusterPrefix(id)}snapshots/`, options)) knownNames.add(name);
   return problems.flatMap((problem) => {
     if (!mayBePruned(problem)) return [problem];
-    const neededBy = problem.neededBy.filter((snapshot) => knownNames.has(snapshotName(id, snapshot)));
+    const neededBy = problem.neededBy.filter((snapshot) => knownNames.has(snapshotRecordName(id, snapshot)));
     return neededBy.length === 0 ? [] : [{ ...problem, neededBy }];
   });
 }
@@ -327,7 +346,7 @@ function isKnownLoss({ incomplete }: ClusterCheck, { object, neededBy }: CheckPr
   return neededBy.length > 0 && neededBy.every((snapshot) => incomplete.get(snapshot)?.has(digest) === true);
 }
 
-function countOrphans({ listing, needs, report, replacements }: ClusterCheck): void {
+function addOrphanCountsToReport({ listing, needs, report, replacements }: ClusterCheck): void {
   for (const [kind, listedObjects] of [
     ['chunk', listing.chunks],
     ['table', listing.tables],
@@ -355,19 +374,19 @@ export async function writeDamageNotes(
   cluster: Cluster,
   problems: readonly CheckProblem[],
   alreadyNoted: ReadonlySet<string>,
-  corruptSegments: readonly string[] = [],
+  corruptSegmentDigests: readonly string[] = [],
 ): Promise<void> {
   if (options.note === false) return;
-  const objects = problems
+  const damagedDigests = problems
     .filter(({ kind, problem }) => (kind === 'chunk' || kind === 'table') && !NOT_NOTED.has(problem))
     .map(({ object }) => parseObjectName(object).id)
-    .concat(corruptSegments)
+    .concat(corruptSegmentDigests)
     .filter((digest) => !alreadyNoted.has(digest));
   try {
-    for (let start = 0; start < objects.length; start += MAX_NOTED_OBJECTS) {
-      const batch = objects.slice(start, start + MAX_NOTED_OBJECTS);
+    for (let start = 0; start < damagedDigests.length; start += MAX_NOTED_OBJECTS) {
+      const batch = damagedDigests.slice(start, start + MAX_NOTED_OBJECTS);
       await putDamageNote(cluster, { type: 'damaged', objects: batch }, options.now?.() ?? new Date());
-      report.noted.push(...batch.filter((digest) => !corruptSegments.includes(digest)));
+      report.noted.push(...batch.filter((digest) => !corruptSegmentDigests.includes(digest)));
     }
   } catch (error) {
     if (!isStorageError(error) && !(error instanceof KlosetStoreError)) throw error;

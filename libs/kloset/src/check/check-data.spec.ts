@@ -1,5 +1,5 @@
 import { encodeRowsPayload } from '../format/rows-payload.ts';
-import { chunkName, snapshotName } from '../format/object-names.ts';
+import { chunkName, snapshotRecordName } from '../format/object-names.ts';
 import { encodeColumns } from '../format/row-index-table.ts';
 import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { checkStore } from './check-store.ts';
@@ -27,7 +27,7 @@ describe('a check of the data', () => {
       ...options,
     });
   const check = (note = false) => checkStore(test, { ring: test.ring, readData: true, note });
-  const record = ({ cluster, summary }: SnapshotParts): string => snapshotName(cluster.id, summary.id);
+  const record = ({ cluster, summary }: SnapshotParts): string => snapshotRecordName(cluster.id, summary.id);
 
   it('finds nothing wrong with snapshots that share chunks, in several key epochs', async () => {
     const first = await put({ attachment: 'a file' });

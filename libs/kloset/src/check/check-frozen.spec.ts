@@ -1,5 +1,5 @@
 import { StorageError, type Storage } from '@etcd-kloset/storage';
-import { chunkName, snapshotName, tableName } from '../format/object-names.ts';
+import { chunkName, snapshotRecordName, tableName } from '../format/object-names.ts';
 import { checkStore } from './check-store.ts';
 import { type CheckResult } from './check-types.ts';
 import { damageObject } from './testing/damage.ts';
@@ -70,7 +70,7 @@ describe('a check of a store with objects in cold storage', () => {
     const { sound, problems, frozen: left } = await check(true);
     expect(sound).toBe(false);
     expect(problems).toMatchObject([
-      { object: snapshotName(forgery.cluster.id, forgery.summary.id), problem: 'not-equal' },
+      { object: snapshotRecordName(forgery.cluster.id, forgery.summary.id), problem: 'not-equal' },
     ]);
     expect(left.snapshots).toBe(2);
   });
@@ -91,7 +91,7 @@ describe('a check of a store with objects in cold storage', () => {
   });
 
   it('reports a frozen record as a problem', async () => {
-    const record = snapshotName(second.cluster.id, second.summary.id);
+    const record = snapshotRecordName(second.cluster.id, second.summary.id);
     frozen.add(record);
     const { problems } = await check(false);
     expect(problems).toMatchObject([{ object: record, problem: 'unreadable' }]);

@@ -1,7 +1,7 @@
 import {
   digestIndexEntry,
   decodeIndexEntry,
-  openHeaderIndex,
+  decryptHeaderIndex,
   toIndexEntry,
 } from '../change-log/header-index.ts';
 import { type ListedSegment } from '../change-log/list-change-log.ts';
@@ -9,30 +9,31 @@ import { SEGMENT_BYTES } from '../change-log/segment.ts';
 import { KlosetStoreError } from '../errors.ts';
 import { changeLogObjectName } from '../format/object-names.ts';
 import { checkSmallObjects } from './check-objects.ts';
-import { type ClusterCheck, tryDecrypt } from './cluster-check-state.ts';
+import { type ClusterCheck, decryptUnlessKeyTooOld } from './cluster-check-state.ts';
 
 /**
  * Checks header indexes, and verifies them against the headers that this check has read.
  *
- * @param digests the digest that the index entry of each intact object must have, keyed by the object's id and size
+ * @param expectedEntryDigests the digest that the index entry of each intact object must have, keyed by the object's id and size
  */
 export async function checkHeaderIndexes(
   check: ClusterCheck,
   indexes: readonly ListedSegment[],
-  digests: ReadonlyMap<string, string>,
+  expectedEntryDigests: ReadonlyMap<string, string>,
 ): Promise<void> {
   const { cluster } = check;
   const names = new Map(indexes.map(({ id }) => [id, changeLogObjectName(check.id, id)]));
   const verifyIndex = (id: string, bytes: Buffer): void => {
     if (cluster === undefined) return;
-    tryDecrypt(check, () => {
-      const index = openHeaderIndex(cluster, id, bytes);
+    decryptUnlessKeyTooOld(check, () => {
+      const index = decryptHeaderIndex(cluster, id, bytes);
       for (const entry of index.objects.values()) {
         const object = { id: entry.id, size: entry.size, modified: new Date(0) };
         const claimedDigest = digestIndexEntry(
           toIndexEntry(object, entry.epoch, decodeIndexEntry(index, entry, object)),
         );
-        if ((digests.get(`${entry.id} ${entry.size}`) ?? claimedDigest) === claimedDigest) continue;
+        if ((expectedEntryDigests.get(`${entry.id} ${entry.size}`) ?? claimedDigest) === claimedDigest)
+          continue;
         throw new KlosetStoreError(
           'object.malformed',
           `${names.get(id)!} differs from the header in ${changeLogObjectName(check.id, entry.id)}`,

@@ -4,11 +4,11 @@ import { isStorageError, type Storage } from '@etcd-kloset/storage';
 import { chunkName, tableName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { decodeHeader, HEADER_BYTES, type Magic } from '../objects/header.ts';
-import { requireDigest } from '../cluster/cluster-folder.ts';
+import { requireMatchingDigest } from '../cluster/cluster-folder.ts';
 import { findReplacement } from '../damage/replaced-object-markers.ts';
 import { type ClusterCheck, addFinding } from './cluster-check-state.ts';
-import { catchFinding, type Finding, isFinding, tryOlderVersions } from './findings.ts';
-import { verifyChecksumTrailer } from '../crypto/digests.ts';
+import { catchErrorAsFinding, type Finding, isFinding, tryRecoverFromOlderVersion } from './findings.ts';
+import { verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
 
 export const READ_CONCURRENCY = 4;
 
@@ -26,7 +26,7 @@ const TABLES_FROZEN =
  * @param order sorts the digests, if the read order matters
  * @param isDue default: `check.isDue`
  */
-export async function checkDigests(
+export async function checkChunkOrTableDigests(
   check: ClusterCheck,
   kind: Kind,
   onIntact: (object: DigestedObject) => void | Promise<void>,
@@ -45,13 +45,13 @@ export async function checkDigests(
   if (order !== undefined) digests.sort(order);
 
   const readObject = (digest: string) =>
-    catchFinding(async () => {
+    catchErrorAsFinding(async () => {
       const name = getObjectName(check, kind, digest);
-      const size = listedObjects.get(digest) ?? (await statSize(check, name));
-      const isAsNeeded =
+      const size = listedObjects.get(digest) ?? (await statSizeOrZero(check, name));
+      const isListedWithExpectedSize =
         listedObjects.has(digest) && size === (neededObjects.get(kind, digest)?.size ?? size);
-      if (isAsNeeded && !isDue(digest)) return { listed: size };
-      const object = await readUnlessFrozen(() => digestObject(storage, name, size, options.signal));
+      if (isListedWithExpectedSize && !isDue(digest)) return { listed: size };
+      const object = await readUnlessFrozen(() => readAndHashObject(storage, name, size, options.signal));
       if (object === FROZEN) return checkFrozenSize(name, size, neededObjects.get(kind, digest)?.size);
       report.read(object.size);
       return object;
@@ -65,7 +65,7 @@ export async function checkDigests(
     const neededObject = neededObjects.get(kind, digest);
     if (!isFinding(readResult) && 'frozen' in readResult) {
       if (kind === 'table') report.warnings.push(TABLES_FROZEN);
-      countFrozen(check, name, readResult.frozen);
+      recordSkippedFrozenObject(check, name, readResult.frozen);
       continue;
     }
     if (!isFinding(readResult) && 'listed' in readResult) {
@@ -74,7 +74,7 @@ export async function checkDigests(
     }
     const damage = isFinding(readResult)
       ? readResult.found
-      : compareDigestAndSize(readResult, digest, neededObject?.size);
+      : findDigestOrSizeMismatch(readResult, digest, neededObject?.size);
     // An unneeded object that is missing now was pruned after the listing.
     if (damage?.problem === 'missing' && neededObject === undefined) continue;
     const object =
@@ -82,7 +82,7 @@ export async function checkDigests(
         ? readResult
         : await reportDamageAndFindOlderVersion(check, name, damage, neededObject);
     if (object === undefined || isFinding(object)) continue;
-    const result = await catchFinding(() =>
+    const result = await catchErrorAsFinding(() =>
       readUnlessFrozen(async () => {
         decodeHeader(kind === 'chunk' ? 'KLC' : 'KLT', object.head, name);
         await onIntact(object);
@@ -90,7 +90,7 @@ export async function checkDigests(
     );
     if (isFinding(result)) addFinding(check, name, result.found);
     // The thawed copy expired during the check.
-    else if (result === FROZEN) countFrozen(check, name, object.size);
+    else if (result === FROZEN) recordSkippedFrozenObject(check, name, object.size);
   }
 }
 
@@ -108,11 +108,17 @@ async function reportDamageAndFindOlderVersion(
     addFinding(check, name, finding);
     return undefined;
   }
-  const olderVersion = await tryOlderVersions(check, name, finding, need.size, (bytes): DigestedObject => {
-    requireDigest(bytes, need.digest, name);
-    const head = Uint8Array.from(bytes.subarray(0, HEADER_BYTES));
-    return { name, size: bytes.length, digest: need.digest, head, bytes };
-  });
+  const olderVersion = await tryRecoverFromOlderVersion(
+    check,
+    name,
+    finding,
+    need.size,
+    (bytes): DigestedObject => {
+      requireMatchingDigest(bytes, need.digest, name);
+      const head = Uint8Array.from(bytes.subarray(0, HEADER_BYTES));
+      return { name, size: bytes.length, digest: need.digest, head, bytes };
+    },
+  );
   addFinding(check, name, olderVersion.found);
   return olderVersion.result;
 }
@@ -121,7 +127,7 @@ async function reportDamageAndFindOlderVersion(
  * Returns the size of a needed object that the listing lacks. It is missing, or a concurrent backup wrote it
  * after the listing.
  */
-async function statSize({ storage, options }: ClusterCheck, name: string): Promise<number> {
+async function statSizeOrZero({ storage, options }: ClusterCheck, name: string): Promise<number> {
   const info = await storage.stat(name, { signal: options.signal });
   // If it is missing, the following read reports that.
   return info?.size ?? 0;
@@ -136,7 +142,7 @@ function buildMissingFinding(name: string): Finding {
 }
 
 /** @param expectedSize the size according to a record, if any record needs the object */
-function compareDigestAndSize(
+function findDigestOrSizeMismatch(
   { name, size, digest }: DigestedObject,
   expectedDigest: string,
   expectedSize = size,
@@ -188,7 +194,7 @@ function checkFrozenSize(
 }
 
 /** A frozen object is not a problem, but the snapshots that need it cannot be verified as a whole. */
-function countFrozen(check: ClusterCheck, name: string, size: number): void {
+function recordSkippedFrozenObject(check: ClusterCheck, name: string, size: number): void {
   check.frozen.add(name);
   check.report.frozen(size);
 }
@@ -211,7 +217,7 @@ export interface DigestedObject {
  * Reads an object and computes its SHA-256.
  * @throws StorageError
  */
-async function digestObject(
+async function readAndHashObject(
   storage: Storage,
   name: string,
   size: number,
@@ -267,7 +273,7 @@ export async function checkSmallObjects(
 ): Promise<void> {
   const { storage, report, options } = check;
   const readObjectBytes = ([, name]: readonly [string, string]) =>
-    catchFinding(async () => {
+    catchErrorAsFinding(async () => {
       const bytes = await readSmallObject(storage, name, maxBytes, options.signal);
       report.read(bytes.length);
       return bytes;
@@ -275,18 +281,24 @@ export async function checkSmallObjects(
   for await (const { item, result: bytes } of mapInOrder(names, READ_CONCURRENCY, readObjectBytes)) {
     const [id, name] = item;
     const verifyObject = (each: Buffer): void => {
-      decodeHeader(magic, verifyChecksumTrailer(each, name), name);
+      decodeHeader(magic, verifyAndStripChecksumTrailer(each, name), name);
       onIntact(id, each);
     };
     const result = isFinding(bytes)
       ? bytes
-      : await catchFinding(() => {
+      : await catchErrorAsFinding(() => {
           verifyObject(bytes);
         });
     if (!isFinding(result)) continue;
     // An object that is missing now was deleted after the listing.
     if (result.found.problem === 'missing' && !check.removed.has(name)) continue;
-    const { found: finding } = await tryOlderVersions(check, name, result.found, maxBytes, verifyObject);
+    const { found: finding } = await tryRecoverFromOlderVersion(
+      check,
+      name,
+      result.found,
+      maxBytes,
+      verifyObject,
+    );
     addFinding(check, name, finding);
   }
 }

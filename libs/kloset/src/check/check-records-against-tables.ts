@@ -1,21 +1,26 @@
 import { hash } from 'node:crypto';
 import { KlosetStoreError } from '../errors.ts';
-import { snapshotName, tableName } from '../format/object-names.ts';
+import { snapshotRecordName, tableName } from '../format/object-names.ts';
 import { decodeColumns, type TableSection } from '../format/row-index-table.ts';
 import {
   type Cluster,
   decryptRecordMap,
   MAX_TABLE_BYTES,
   decryptTable,
-  readPlainRecord,
+  readRecordWithoutDecrypting,
 } from '../cluster/cluster-folder.ts';
-import { type ClusterCheck, getEffectiveMap, addFinding, tryDecrypt } from './cluster-check-state.ts';
+import {
+  type ClusterCheck,
+  getEffectiveMap,
+  addFinding,
+  decryptUnlessKeyTooOld,
+} from './cluster-check-state.ts';
 import { type DigestedObject } from './check-objects.ts';
 import { type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type ChunkKind } from '../objects/chunk-object.ts';
-import { catchFinding, isFinding } from './findings.ts';
-import { getObject } from '../store/read-object.ts';
+import { catchErrorAsFinding, isFinding } from './findings.ts';
+import { readUnverifiedObject } from '../store/read-object.ts';
 
 /** What a snapshot map states about a chunk of rows. The check compares it with the chunk's table section. */
 export type Claim = Omit<RowChunk, 'live' | 'table'>;
@@ -99,8 +104,9 @@ export function createTableChecker(
   const locationsByChunk = new Map<string, (ChunkPlace & { fingerprint: string })[]>();
 
   const checkTable = async ({ name, digest, size, bytes }: DigestedObject): Promise<void> => {
-    const tableBytes = bytes ?? (await getObject(cluster.store, name, Math.min(size, MAX_TABLE_BYTES)));
-    const sections = tryDecrypt(check, () => decryptTable(cluster, digest, tableBytes));
+    const tableBytes =
+      bytes ?? (await readUnverifiedObject(cluster.store, name, Math.min(size, MAX_TABLE_BYTES)));
+    const sections = decryptUnlessKeyTooOld(check, () => decryptTable(cluster, digest, tableBytes));
     if (sections === undefined) return;
     const fingerprints = sections.map((section) => fingerprintSection(section, name));
     for (const claim of claims.ofTable(digest)) {
@@ -174,11 +180,11 @@ export async function reportRecordsContradictingTables(
   const { id, listing, findings, options } = check;
   for (const snapshot of listing.snapshots) {
     options.signal?.throwIfAborted();
-    const name = snapshotName(id, snapshot);
+    const name = snapshotRecordName(id, snapshot);
     if (findings.has(name)) continue;
-    const chunk = await catchFinding(async () => {
-      const record = await readPlainRecord(cluster, snapshot);
-      const map = tryDecrypt(check, () =>
+    const chunk = await catchErrorAsFinding(async () => {
+      const record = await readRecordWithoutDecrypting(cluster, snapshot);
+      const map = decryptUnlessKeyTooOld(check, () =>
         getEffectiveMap(check, snapshot, decryptRecordMap(cluster, snapshot, record)),
       );
       return map && claims.refutedIn(map);

@@ -1,7 +1,7 @@
 import { mapInOrder } from '@etcd-kloset/timing';
-import { snapshotName } from '../format/object-names.ts';
+import { snapshotRecordName } from '../format/object-names.ts';
 import { type PlainRecord, parseSnapshotRecord } from '../objects/snapshot-record.ts';
-import { verifyChecksumTrailer } from '../crypto/digests.ts';
+import { verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
 import {
   type Cluster,
   decryptRecordMap,
@@ -9,10 +9,18 @@ import {
   decryptRecordSummary,
 } from '../cluster/cluster-folder.ts';
 import { SMALL_BYTES } from '../store/read-object.ts';
-import { applyReplacementsToMap, applyReplacementsToNeeds } from '../damage/replaced-object-markers.ts';
-import { type ClusterCheck, getEffectiveMap, addFinding, tryDecrypt } from './cluster-check-state.ts';
+import {
+  applyReplacementsToMap,
+  applyReplacementsToNeededObjects,
+} from '../damage/replaced-object-markers.ts';
+import {
+  type ClusterCheck,
+  getEffectiveMap,
+  addFinding,
+  decryptUnlessKeyTooOld,
+} from './cluster-check-state.ts';
 import { READ_CONCURRENCY, readSmallObject } from './check-objects.ts';
-import { catchFinding, type Finding, isFinding, tryOlderVersions } from './findings.ts';
+import { catchErrorAsFinding, type Finding, isFinding, tryRecoverFromOlderVersion } from './findings.ts';
 import { countLiveRows, type SnapshotMap } from '../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { describeLoss, measureLoss } from '../damage/snapshot-losses.ts';
@@ -36,8 +44,13 @@ export async function checkRecords<Content>(
 ): Promise<void> {
   const { storage, id, listing, needs: neededObjects, options, report } = check;
   const readRecordBytes = (snapshot: string, maxBytes: number) =>
-    catchFinding(async () => {
-      const bytes = await readSmallObject(storage, snapshotName(id, snapshot), maxBytes, options.signal);
+    catchErrorAsFinding(async () => {
+      const bytes = await readSmallObject(
+        storage,
+        snapshotRecordName(id, snapshot),
+        maxBytes,
+        options.signal,
+      );
       report.read(bytes.length);
       return bytes;
     });
@@ -45,28 +58,28 @@ export async function checkRecords<Content>(
    * Reads small records concurrently. Returns undefined for a large one, which is then read alone to limit
    * memory.
    */
-  const readAhead = async (snapshot: string) => {
+  const prefetchRecordIfSmall = async (snapshot: string) => {
     const bytes = await readRecordBytes(snapshot, SMALL_BYTES);
     return isFinding(bytes) && bytes.found.problem === 'rotten' ? undefined : bytes;
   };
   for await (const { item: snapshot, result: prefetchedRecord } of mapInOrder(
     listing.snapshots,
     READ_CONCURRENCY,
-    readAhead,
+    prefetchRecordIfSmall,
   )) {
     const bytes = prefetchedRecord ?? (await readRecordBytes(snapshot, MAX_RECORD_BYTES));
-    const name = snapshotName(id, snapshot);
+    const name = snapshotRecordName(id, snapshot);
     // A record that is missing now was pruned after the listing.
     if (isFinding(bytes) && bytes.found.problem === 'missing' && !check.removed.has(name)) continue;
     report.snapshots.push(snapshot);
-    const tryDecrypt = async (each: Buffer) => {
+    const parseAndDecryptRecord = async (each: Buffer) => {
       const parsedRecord = parseSnapshotRecord(each, name);
       return {
         plain: parsedRecord,
-        content: (await catchFinding(() => open(snapshot, parsedRecord))) as Content | Found,
+        content: (await catchErrorAsFinding(() => open(snapshot, parsedRecord))) as Content | Found,
       };
     };
-    let record = isFinding(bytes) ? bytes : await catchFinding(() => tryDecrypt(bytes));
+    let record = isFinding(bytes) ? bytes : await catchErrorAsFinding(() => parseAndDecryptRecord(bytes));
     const fault = isFinding(bytes)
       ? bytes.found
       : isFinding(record)
@@ -75,7 +88,7 @@ export async function checkRecords<Content>(
           ? record.content.found
           : undefined;
     if (fault !== undefined) {
-      const olderVersion = await tryOlderVersions(check, name, fault, MAX_RECORD_BYTES, (each) => {
+      const olderVersion = await tryRecoverFromOlderVersion(check, name, fault, MAX_RECORD_BYTES, (each) => {
         const parsedRecord = parseSnapshotRecord(each, name);
         return { plain: parsedRecord, content: open(snapshot, parsedRecord) };
       });
@@ -85,7 +98,7 @@ export async function checkRecords<Content>(
     if (isFinding(record)) continue;
     for (const { kind, digest, size } of neededObjects.add(
       snapshot,
-      applyReplacementsToNeeds(record.plain.needs, check.replacements).needs,
+      applyReplacementsToNeededObjects(record.plain.needs, check.replacements).needs,
     )) {
       addFinding(check, name, {
         problem: 'inconsistent',
@@ -102,14 +115,14 @@ export async function checkRecords<Content>(
  * newer format.
  */
 async function preferChecksumFinding(finding: Finding, bytes: Buffer, name: string): Promise<Finding> {
-  const trailer = await catchFinding(() => verifyChecksumTrailer(bytes, name));
+  const trailer = await catchErrorAsFinding(() => verifyAndStripChecksumTrailer(bytes, name));
   if (finding.problem !== 'newer-format') return isFinding(trailer) ? trailer.found : finding;
-  const doubt = isFinding(trailer)
+  const possibleDamageHint = isFinding(trailer)
     ? ' (or it is damaged: its checksum is not valid in the current format)'
     : '';
   return {
     problem: 'newer-format',
-    message: `${finding.message}${doubt}; this version cannot check it or the objects that it needs.`,
+    message: `${finding.message}${possibleDamageHint}; this version cannot check it or the objects that it needs.`,
   };
 }
 
@@ -123,16 +136,16 @@ export function decryptSummaryAndEffectiveMap(
   snapshot: string,
   record: PlainRecord,
 ): RecordContent {
-  return tryDecrypt(check, () => {
+  return decryptUnlessKeyTooOld(check, () => {
     const summary = decryptRecordSummary(cluster, snapshot, record);
-    const writtenMap = decryptRecordMap(cluster, snapshot, record);
+    const originalMap = decryptRecordMap(cluster, snapshot, record);
     const loss = check.incomplete.get(snapshot);
     const isCompleteAgain =
       loss !== undefined &&
-      measureLoss(summary, applyReplacementsToMap(writtenMap, check.replacements), loss) === undefined;
+      measureLoss(summary, applyReplacementsToMap(originalMap, check.replacements), loss) === undefined;
     // The objects that its `incomplete` marker names have been restored.
     if (isCompleteAgain) check.incomplete.delete(snapshot);
-    return { summary, map: getEffectiveMap(check, snapshot, writtenMap) };
+    return { summary, map: getEffectiveMap(check, snapshot, originalMap) };
   });
 }
 
@@ -148,7 +161,7 @@ export function checkSnapshotMap(
   claims.add(snapshot, content.summary, content.map);
   // The counts of an incomplete snapshot are known not to match.
   if (check.incomplete.has(snapshot)) return;
-  const name = snapshotName(check.id, snapshot);
+  const name = snapshotRecordName(check.id, snapshot);
   const loss =
     check.replacements.size === 0 ? undefined : measureLoss(content.summary, content.map, new Set());
   if (loss !== undefined) {

@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto';
 import {
   FULL_SHARE,
   findLastFullReadStart,
-  isInReadShare,
-  addShareToReadProgress,
+  isDigestInReadRange,
+  addDigestRangeToReadProgress,
   type ReadProgress,
-  shareToRead,
+  computeDigestRangeToRead,
 } from './check-reports.ts';
 
 const DAY = 86_400_000;
@@ -20,10 +20,10 @@ function longestUnread(days: readonly number[], withinDays: number, isWritten = 
   let read: ReadProgress | undefined;
   for (const day of days) {
     const now = new Date(START + day * DAY);
-    const share = shareToRead(withinDays * DAY, now, read);
-    if (isWritten) read = addShareToReadProgress(share, now, read);
+    const share = computeDigestRangeToRead(withinDays * DAY, now, read);
+    if (isWritten) read = addDigestRangeToReadProgress(share, now, read);
     for (const digest of digests) {
-      if (!isInReadShare(share, digest)) continue;
+      if (!isDigestInReadRange(share, digest)) continue;
       longest = Math.max(longest, day - lastRead.get(digest)!);
       lastRead.set(digest, day);
     }
@@ -50,17 +50,19 @@ describe('the share of objects that a check reads', () => {
 
   it('is small for a daily check', () => {
     const now = new Date(START);
-    const { width } = shareToRead(
+    const { width } = computeDigestRangeToRead(
       30 * DAY,
       now,
-      addShareToReadProgress(FULL_SHARE, new Date(START - DAY), undefined),
+      addDigestRangeToReadProgress(FULL_SHARE, new Date(START - DAY), undefined),
     );
     expect(width / FULL_SHARE.width).toBeCloseTo(1 / 29);
   });
 
   it('is one day’s share if the last report is dated in the future', () => {
-    const ahead = addShareToReadProgress(FULL_SHARE, new Date(START + 300 * DAY), undefined);
-    expect(shareToRead(30 * DAY, new Date(START), ahead).width / FULL_SHARE.width).toBeCloseTo(1 / 29);
+    const ahead = addDigestRangeToReadProgress(FULL_SHARE, new Date(START + 300 * DAY), undefined);
+    expect(computeDigestRangeToRead(30 * DAY, new Date(START), ahead).width / FULL_SHARE.width).toBeCloseTo(
+      1 / 29,
+    );
   });
 
   it('reports the start of the last complete round once there is one', () => {
@@ -68,14 +70,14 @@ describe('the share of objects that a check reads', () => {
     const since: (string | undefined)[] = [];
     for (let day = 0; day < 40; day++) {
       const now = new Date(START + day * DAY);
-      read = addShareToReadProgress(shareToRead(30 * DAY, now, read), now, read);
+      read = addDigestRangeToReadProgress(computeDigestRangeToRead(30 * DAY, now, read), now, read);
       since.push(findLastFullReadStart(read));
     }
     expect(since[27]).toBeUndefined();
     expect(since[28]).toBe(new Date(START).toISOString());
     expect(since[39]).toBe(new Date(START + 11 * DAY).toISOString());
     expect(read!.runs.length).toBeLessThan(31);
-    expect(findLastFullReadStart(addShareToReadProgress(FULL_SHARE, new Date(START), read))).toBe(
+    expect(findLastFullReadStart(addDigestRangeToReadProgress(FULL_SHARE, new Date(START), read))).toBe(
       new Date(START).toISOString(),
     );
   });

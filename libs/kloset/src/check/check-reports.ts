@@ -123,13 +123,15 @@ export async function readCheckReport(cluster: Cluster, id: string): Promise<Che
 export async function putCheckReport(
   cluster: Cluster,
   { problems, ...checked }: CheckedCluster,
-  before: CheckReport | undefined,
+  previousReport: CheckReport | undefined,
   { markers }: Pick<ClusterListing, 'markers'>,
   now: Date,
 ): Promise<string> {
   const listedIds = new Set(markers.report);
   const earlierIds =
-    before === undefined ? [] : [before.id, ...before.earlier.filter((id) => listedIds.has(id))];
+    previousReport === undefined
+      ? []
+      : [previousReport.id, ...previousReport.earlier.filter((id) => listedIds.has(id))];
   const fields: Omit<CheckReport, 'id' | 'time' | 'allReadSince'> = {
     type: 'check',
     sound: problems.length === 0,
@@ -138,8 +140,8 @@ export async function putCheckReport(
       .slice(0, MAX_NAMED)
       .map(({ object, problem, neededBy }) => ({ object, problem, snapshots: neededBy.length })),
     ...checked,
-    share: checked.share ?? before?.share,
-    changeLog: checked.changeLog ?? before?.changeLog,
+    share: checked.share ?? previousReport?.share,
+    changeLog: checked.changeLog ?? previousReport?.changeLog,
     earlier: earlierIds.slice(0, MAX_KEPT),
   };
   const id = await putReport(cluster, fields, now);
@@ -182,7 +184,7 @@ export interface ReadProgress {
   readonly runs: readonly { readonly width: number; readonly time: string }[];
 }
 
-export function isInReadShare({ from, width }: Share, digest: string): boolean {
+export function isDigestInReadRange({ from, width }: Share, digest: string): boolean {
   const ringPosition = Number.parseInt(digest.slice(0, 8), 16);
   return (ringPosition - from + RING) % RING < width;
 }
@@ -191,17 +193,21 @@ export function isInReadShare({ from, width }: Share, digest: string): boolean {
  * Chooses the share to read now, so that everything is read within `allWithinMs` if checks keep their current
  * interval.
  *
- * @param before the recorded progress. If undefined, the share is derived from the date, assuming one check a
+ * @param previousProgress the recorded progress. If undefined, the share is derived from the date, assuming one check a
  * day
  */
-export function shareToRead(allWithinMs: number, now: Date, before: ReadProgress | undefined): Share {
-  const lastRun = before?.runs[0];
+export function computeDigestRangeToRead(
+  allWithinMs: number,
+  now: Date,
+  previousProgress: ReadProgress | undefined,
+): Share {
+  const lastRun = previousProgress?.runs[0];
   const elapsedMs = lastRun === undefined ? DAY_MS : now.getTime() - Date.parse(lastRun.time);
   // If the last report's time is in the future or invalid, assume one day.
-  const gap = elapsedMs >= 0 ? elapsedMs : DAY_MS;
-  const width = computeShareWidth(gap, allWithinMs);
+  const checkIntervalMs = elapsedMs >= 0 ? elapsedMs : DAY_MS;
+  const width = computeDigestRangeWidth(checkIntervalMs, allWithinMs);
   if (width === RING) return FULL_SHARE;
-  if (before !== undefined) return { from: before.next, width };
+  if (previousProgress !== undefined) return { from: previousProgress.next, width };
   const day = Math.floor(now.getTime() / DAY_MS);
   return { from: (day * width) % RING, width };
 }
@@ -210,24 +216,24 @@ export function shareToRead(allWithinMs: number, now: Date, before: ReadProgress
  * Returns the width of the digest range that one check reads. Reading all objects, plus one more check interval, must
  * fit into `allWithinMs`.
  */
-function computeShareWidth(gap: number, allWithinMs: number): number {
-  if (gap * 2 >= allWithinMs) return RING;
-  return Math.ceil((RING * gap) / (allWithinMs - gap));
+function computeDigestRangeWidth(checkIntervalMs: number, allWithinMs: number): number {
+  if (checkIntervalMs * 2 >= allWithinMs) return RING;
+  return Math.ceil((RING * checkIntervalMs) / (allWithinMs - checkIntervalMs));
 }
 
 /** Adds the share that was just read to the progress. */
-export function addShareToReadProgress(
+export function addDigestRangeToReadProgress(
   share: Share,
   now: Date,
-  before: ReadProgress | undefined,
+  previousProgress: ReadProgress | undefined,
 ): ReadProgress {
   const run = { width: share.width, time: now.toISOString() };
-  if (share.width === RING) return { next: before?.next ?? 0, runs: [run] };
+  if (share.width === RING) return { next: previousProgress?.next ?? 0, runs: [run] };
   const nextPosition = (share.from + share.width) % RING;
-  const continuesLastRun = before?.next === share.from;
+  const continuesLastRun = previousProgress?.next === share.from;
   const runs = [run];
   let width = run.width;
-  for (const earlierRun of continuesLastRun ? before.runs : []) {
+  for (const earlierRun of continuesLastRun ? previousProgress.runs : []) {
     if (width >= RING) break;
     runs.push(earlierRun);
     width += earlierRun.width;

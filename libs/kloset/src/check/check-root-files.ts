@@ -16,10 +16,10 @@ import { type CheckProblem } from './check-types.ts';
 import { READ_CONCURRENCY, readSmallObject } from './check-objects.ts';
 import {
   type CheckContext,
-  catchFinding,
+  catchErrorAsFinding,
   isFinding,
-  isLost,
-  tryOlderVersions,
+  isObjectUnusable,
+  tryRecoverFromOlderVersion,
   restoreDeletedObject,
 } from './findings.ts';
 import { type ClusterCheck, addFinding } from './cluster-check-state.ts';
@@ -40,41 +40,49 @@ const MAX_ROOT_BYTES = 1024 * 1024;
 
 /** @param names the key files and epoch announcements */
 export async function checkRootFiles(
-  checked: CheckContext,
+  context: CheckContext,
   names: readonly string[],
 ): Promise<RootFilesResult> {
-  const { storage, report } = checked;
-  const { signal } = checked.options;
+  const { storage, report } = context;
+  const { signal } = context.options;
   const readRootFile = async (name: string): Promise<Buffer> => {
     const bytes = await readSmallObject(storage, name, MAX_ROOT_BYTES, signal);
     report.read(bytes.length);
     return bytes;
   };
   const decodeStoreFileBytes = (bytes: Buffer): StoreFile => decodeStoreFile(bytes, storage.url);
-  const storeFile = await catchFinding(async () => decodeStoreFileBytes(await readRootFile(STORE_FILE)));
+  const storeFile = await catchErrorAsFinding(async () =>
+    decodeStoreFileBytes(await readRootFile(STORE_FILE)),
+  );
   const olderStoreFile = isFinding(storeFile)
-    ? await tryOlderVersions(checked, STORE_FILE, storeFile.found, MAX_ROOT_BYTES, decodeStoreFileBytes)
+    ? await tryRecoverFromOlderVersion(
+        context,
+        STORE_FILE,
+        storeFile.found,
+        MAX_ROOT_BYTES,
+        decodeStoreFileBytes,
+      )
     : undefined;
   const damagedKeys: { name: string; problem: CheckProblem['problem']; message: string }[] = [];
-  const recoveredKeys: CheckProblem[] = [];
-  let intactKeys = 0;
+  const recoverableFileProblems: CheckProblem[] = [];
+  let intactOwnerKeyCount = 0;
   const verifyRootFile = (name: string, bytes: Buffer): void => {
     if (parseObjectName(name).kind === 'epoch') parseSignedObject('KLM', bytes, name);
     else requireKeyFileMatchesDigest(name.slice(KEYS_PREFIX.length), bytes);
   };
   const checkRootFile = (name: string) =>
-    catchFinding(async () => {
+    catchErrorAsFinding(async () => {
       verifyRootFile(name, await readRootFile(name));
     });
   for await (const { item: name, result } of mapInOrder(names, READ_CONCURRENCY, checkRootFile)) {
     if (!isFinding(result)) {
       // A removal marker is not a usable key file.
       if (isOwnerKeyFile(name) && parseRemovalMarkerName(name.slice(KEYS_PREFIX.length)) === undefined)
-        intactKeys++;
+        intactOwnerKeyCount++;
       continue;
     }
-    const { found: finding } = await tryOlderVersions(
-      checked,
+    const { found: finding } = await tryRecoverFromOlderVersion(
+      context,
       name,
       result.found,
       MAX_ROOT_BYTES,
@@ -82,9 +90,9 @@ export async function checkRootFiles(
         verifyRootFile(name, bytes);
       },
     );
-    if (!isLost(finding)) {
-      if (isOwnerKeyFile(name)) intactKeys++;
-      recoveredKeys.push({
+    if (!isObjectUnusable(finding)) {
+      if (isOwnerKeyFile(name)) intactOwnerKeyCount++;
+      recoverableFileProblems.push({
         object: name,
         kind: getRootFileKind(name),
         cluster: undefined,
@@ -95,11 +103,11 @@ export async function checkRootFiles(
   }
   return {
     storeFile: isFinding(storeFile) ? olderStoreFile?.result : storeFile,
-    problems: (all) => [
-      ...(olderStoreFile === undefined ? [] : [buildStoreFileProblem(olderStoreFile.found, all)]),
-      ...recoveredKeys,
-      ...damagedKeys.map((damaged) => buildKeyFileProblem(damaged, intactKeys, all)),
-      ...(intactKeys + damagedKeys.length === 0 ? [buildNoKeyFileProblem(all)] : []),
+    problems: (allSnapshotIds) => [
+      ...(olderStoreFile === undefined ? [] : [buildStoreFileProblem(olderStoreFile.found, allSnapshotIds)]),
+      ...recoverableFileProblems,
+      ...damagedKeys.map((damaged) => buildKeyFileProblem(damaged, intactOwnerKeyCount, allSnapshotIds)),
+      ...(intactOwnerKeyCount + damagedKeys.length === 0 ? [buildNoKeyFileProblem(allSnapshotIds)] : []),
     ],
   };
 }
@@ -130,15 +138,15 @@ function buildStoreFileProblem(
     kind: 'store',
     cluster: undefined,
     problem,
-    message: `${endSentence(message)} ${consequence}`,
+    message: `${withFinalPeriod(message)} ${consequence}`,
     neededBy,
   };
 }
 
 function buildKeyFileProblem(
   { name, problem, message }: Pick<CheckProblem, 'problem' | 'message'> & { name: string },
-  intactKeys: number,
-  all: readonly string[],
+  intactOwnerKeyCount: number,
+  allSnapshotIds: readonly string[],
 ): CheckProblem {
   if (!isOwnerKeyFile(name)) {
     const epoch = parseKeyFileEpoch(name.slice(KEYS_PREFIX.length));
@@ -152,14 +160,14 @@ function buildKeyFileProblem(
       kind,
       cluster: undefined,
       problem,
-      message: `${endSentence(message)} ${epochConsequence}`,
+      message: `${withFinalPeriod(message)} ${epochConsequence}`,
       neededBy: [],
     };
   }
   const otherKeysPhrase =
-    intactKeys === 1 ? 'the other key file' : `any of the other ${intactKeys} key files`;
+    intactOwnerKeyCount === 1 ? 'the other key file' : `any of the other ${intactOwnerKeyCount} key files`;
   const consequence =
-    intactKeys > 0
+    intactOwnerKeyCount > 0
       ? `Its owner cannot open the store with it; ${otherKeysPhrase} still opens the store.`
       : 'No other key file is intact: without a copy of one, nothing in this store can be restored.';
   return {
@@ -167,8 +175,8 @@ function buildKeyFileProblem(
     kind: 'key',
     cluster: undefined,
     problem,
-    message: `${endSentence(message)} ${consequence}`,
-    neededBy: intactKeys > 0 ? [] : all,
+    message: `${withFinalPeriod(message)} ${consequence}`,
+    neededBy: intactOwnerKeyCount > 0 ? [] : allSnapshotIds,
   };
 }
 
@@ -183,24 +191,24 @@ function buildNoKeyFileProblem(neededBy: readonly string[]): CheckProblem {
   };
 }
 
-function endSentence(text: string): string {
+function withFinalPeriod(text: string): string {
   return text.endsWith('.') ? text : `${text}.`;
 }
 
 /** Checks the root file copies in a cluster's folder, and keeps the newest for {@link reviseProblemsWithRootCopies}. */
 export async function checkRootCopies(check: ClusterCheck): Promise<void> {
   const { storage, report, options, listing, id } = check;
-  const oldestFirst = [...listing.roots]
+  const copyNamesOldestFirst = [...listing.roots]
     .sort(([, a], [, b]) => +a - +b)
     .map(([each]) => rootCopyName(id, each));
   const readCopy = (name: string) =>
-    catchFinding(async () => {
+    catchErrorAsFinding(async () => {
       const bytes = await readSmallObject(storage, name, MAX_ROOT_COPY_BYTES, options.signal);
       report.read(bytes.length);
       return decodeRootCopy(bytes, name);
     });
   let newestCopy: RootFilesCopy | undefined;
-  for await (const { item: name, result } of mapInOrder(oldestFirst, READ_CONCURRENCY, readCopy)) {
+  for await (const { item: name, result } of mapInOrder(copyNamesOldestFirst, READ_CONCURRENCY, readCopy)) {
     if (!isFinding(result)) newestCopy = result;
     // A copy that is missing now was pruned after the listing.
     else if (result.found.problem !== 'missing') addFinding(check, name, result.found);
@@ -210,26 +218,25 @@ export async function checkRootCopies(check: ClusterCheck): Promise<void> {
 
 /**
  * Revises the root file problems, using the backup copies of the root files in the cluster folders. A lost file that
- * has such a copy is reported as `copied`, and
- * is restored on request.
+ * has such a copy is reported as `copied`, and is restored on request.
  *
- * @param store the store id from `kloset.json` or a key, if known. Copies from other stores are ignored
+ * @param storeId the store id from `kloset.json` or a key, if known. Copies from other stores are ignored
  * @param foundProblems the problems that were found without the copies
  */
 export async function reviseProblemsWithRootCopies(
-  checked: CheckContext,
+  context: CheckContext,
   { keyFiles, announcements }: Pick<Survey, 'keyFiles' | 'announcements'>,
-  store: string | undefined,
+  storeId: string | undefined,
   foundProblems: readonly CheckProblem[],
 ): Promise<CheckProblem[]> {
-  const allCopies = checked.report.copies;
-  const ids = new Set(allCopies.map(({ storeFile }) => storeFile.store));
-  const expectedId = store ?? (ids.size === 1 ? [...ids][0] : undefined);
+  const allCopies = context.report.copies;
+  const storeIds = new Set(allCopies.map(({ storeFile }) => storeFile.store));
+  const expectedId = storeId ?? (storeIds.size === 1 ? [...storeIds][0] : undefined);
   const copies = allCopies.filter(({ storeFile }) => storeFile.store === expectedId);
-  warnAboutRemovedKeyFiles(keyFiles, checked.report.warnings);
+  warnAboutReappearedKeyFiles(keyFiles, context.report.warnings);
   const damagedNames = new Set(
     foundProblems
-      .filter((each) => isLost(each) && each.problem !== 'newer-format')
+      .filter((each) => isObjectUnusable(each) && each.problem !== 'newer-format')
       .map(({ object }) => object),
   );
   const intactNames = new Set([...keyFiles, ...announcements].filter((name) => !damagedNames.has(name)));
@@ -243,8 +250,8 @@ export async function reviseProblemsWithRootCopies(
     const existingProblem = foundProblems.find((problem) => problem.object === object);
     const objectExists = existingProblem !== undefined && existingProblem.problem !== 'missing';
     const restoreOutcome =
-      checked.options.putBack === true && !objectExists
-        ? await restoreDeletedObject(checked.storage, object, Buffer.from(bytes), checked.report)
+      context.options.putBack === true && !objectExists
+        ? await restoreDeletedObject(context.storage, object, Buffer.from(bytes), context.report)
         : undefined;
     const advice = objectExists
       ? 'Delete it with your storage provider’s tools, and it will be restored from the copy.'
@@ -265,7 +272,7 @@ export async function reviseProblemsWithRootCopies(
  * Warns about removed key files that have reappeared, for example through a tool that ignores removal
  * markers.
  */
-function warnAboutRemovedKeyFiles(keyFiles: readonly string[], warnings: string[]): void {
+function warnAboutReappearedKeyFiles(keyFiles: readonly string[], warnings: string[]): void {
   const names = keyFiles.map((name) => name.slice(KEYS_PREFIX.length));
   const activeNames = withoutRemovedKeyFiles(names);
   for (const name of names) {

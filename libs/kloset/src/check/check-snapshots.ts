@@ -7,7 +7,7 @@ import {
   KEY_LOW,
   LENGTH,
   MAIN,
-  openPrivateFile,
+  openAnonymousTempFile,
   ROW_F64,
   ROW_U32,
   RowLog,
@@ -16,13 +16,13 @@ import {
   StatusHash,
   SUB,
 } from '@etcd-kloset/mvcc';
-import { chunkName, snapshotName, tableName } from '../format/object-names.ts';
+import { chunkName, snapshotRecordName, tableName } from '../format/object-names.ts';
 import { countLiveRows, type NeededObject, type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
 import { iterateLiveRows, type LoadTable, createTableLoader } from '../rows/live-rows.ts';
 import { type Cluster, readChunk, readSnapshot } from '../cluster/cluster-folder.ts';
 import { type ClusterCheck, getEffectiveMap, addFinding } from './cluster-check-state.ts';
 import { type BucketTotals, type ChunkVerifier } from './verify-chunks.ts';
-import { catchFinding, isFinding, isLost } from './findings.ts';
+import { catchErrorAsFinding, isFinding, isObjectUnusable } from './findings.ts';
 import { BLOCK_SIZE, decodeBlocksPayload, type PlainBlock } from '../format/bucket-and-block-payloads.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type OpenChunk } from '../objects/chunk-object.ts';
@@ -35,46 +35,46 @@ import { KlosetStoreError } from '../errors.ts';
 export async function checkSnapshots(
   check: ClusterCheck,
   cluster: Cluster,
-  data: ChunkVerifier,
+  chunkVerifier: ChunkVerifier,
   temporaryFolder: string,
 ): Promise<void> {
   const { id, findings, frozen, needs: neededObjects, listing, options, report } = check;
-  const openBlocks: OpenBlocks = async (digest) =>
+  const readChunkBlocks: OpenBlocks = async (digest) =>
     decodeBlocks(
-      data.open(digest, await readChunk(cluster, digest, neededObjects.get('chunk', digest)?.size)),
+      chunkVerifier.open(digest, await readChunk(cluster, digest, neededObjects.get('chunk', digest)?.size)),
     );
   /** Attachments that are already verified. Many snapshots share the same ones. */
-  const verified = new Set<string>();
+  const verifiedAttachments = new Set<string>();
   const getObjectName = ({ kind, digest }: NeededObject): string =>
     kind === 'chunk' ? chunkName(id, digest) : tableName(id, digest);
-  const isDamaged = (object: NeededObject): boolean => isLost(findings.get(getObjectName(object)));
+  const isDamaged = (object: NeededObject): boolean => isObjectUnusable(findings.get(getObjectName(object)));
   const isFrozen = (object: NeededObject): boolean => frozen.has(getObjectName(object));
 
   for (const snapshot of listing.snapshots) {
     options.signal?.throwIfAborted();
-    const name = snapshotName(id, snapshot);
+    const name = snapshotRecordName(id, snapshot);
     // The hashes of an incomplete snapshot cannot match.
     if (check.incomplete.has(snapshot)) continue;
-    if (isLost(findings.get(name)) || neededObjects.needsAny(snapshot, isDamaged)) continue;
+    if (isObjectUnusable(findings.get(name)) || neededObjects.needsAny(snapshot, isDamaged)) continue;
     if (neededObjects.needsAny(snapshot, isFrozen)) {
       report.left.snapshots++;
       continue;
     }
-    const faults = await catchFinding(async () => {
-      const { summary, map: writtenMap } = await readSnapshot(cluster, snapshot);
-      const map = getEffectiveMap(check, snapshot, writtenMap);
+    const faults = await catchErrorAsFinding(async () => {
+      const { summary, map: originalMap } = await readSnapshot(cluster, snapshot);
+      const map = getEffectiveMap(check, snapshot, originalMap);
       const loadTable = createTableLoader(cluster, map.tables);
       const discrepancies =
         summary.encoding === 'rows'
-          ? await verifyHashes(summary, map, data, loadTable, temporaryFolder)
-          : await verifyOpaqueSnapshot(summary, map, openBlocks, loadTable);
+          ? await verifyHashes(summary, map, chunkVerifier, loadTable, temporaryFolder)
+          : await verifyOpaqueSnapshot(summary, map, readChunkBlocks, loadTable);
       for (const attachment of summary.attachments) {
         const { chunks, size, sha256 } = attachment;
         const key = JSON.stringify([chunks, size, sha256]);
-        if (verified.has(key)) continue;
-        const faultsOfFile = await verifyAttachment(attachment, openBlocks);
-        if (faultsOfFile.length === 0) verified.add(key);
-        discrepancies.push(...faultsOfFile);
+        if (verifiedAttachments.has(key)) continue;
+        const attachmentMismatches = await verifyAttachment(attachment, readChunkBlocks);
+        if (attachmentMismatches.length === 0) verifiedAttachments.add(key);
+        discrepancies.push(...attachmentMismatches);
       }
       return discrepancies;
     });
@@ -96,11 +96,11 @@ type OpenBlocks = (digest: string) => Promise<readonly PlainBlock[]>;
 async function verifyOpaqueSnapshot(
   { stream }: SnapshotSummary,
   { rowChunks }: SnapshotMap,
-  openBlocks: OpenBlocks,
+  readChunkBlocks: OpenBlocks,
   loadTable: LoadTable,
 ): Promise<string[]> {
   const digest = createHash('sha256');
-  const chunks = createChunkCache(rowChunks, openBlocks);
+  const chunks = createChunkCache(rowChunks, readChunkBlocks);
   let size = 0;
   for await (const block of iterateLiveRows(rowChunks, loadTable)) {
     for (let i = 0; i < block.count; i++) {
@@ -123,13 +123,13 @@ async function verifyOpaqueSnapshot(
 /** @returns a description of each mismatch in an attachment */
 async function verifyAttachment(
   { name, size, sha256, chunks }: SnapshotSummary['attachments'][number],
-  openBlocks: OpenBlocks,
+  readChunkBlocks: OpenBlocks,
 ): Promise<string[]> {
   const digest = createHash('sha256');
   let bytesRead = 0;
   let nextIndex = 0;
   for (const chunk of chunks) {
-    for (const { number, bytes } of await openBlocks(chunk)) {
+    for (const { number, bytes } of await readChunkBlocks(chunk)) {
       if (number !== nextIndex++)
         return [`the blocks of its attachment ${JSON.stringify(name)} are out of order`];
       digest.update(bytes);
@@ -159,16 +159,19 @@ const MEMORY_ROWS = 262_144;
 async function verifyHashes(
   summary: SnapshotSummary,
   map: SnapshotMap,
-  data: Pick<ChunkVerifier, 'keys' | 'buckets'>,
+  chunkVerifier: Pick<ChunkVerifier, 'keys' | 'buckets'>,
   loadTable: LoadTable,
   temporaryFolder: string,
 ): Promise<string[]> {
-  const log = new RowLog({ memoryRows: MEMORY_ROWS, openSpill: () => openPrivateFile(temporaryFolder) });
+  const log = new RowLog({
+    memoryRows: MEMORY_ROWS,
+    openSpill: () => openAnonymousTempFile(temporaryFolder),
+  });
   try {
-    const bytes = await gatherRows(map, data, loadTable, log);
+    const bytes = await appendLiveRowsToLog(map, chunkVerifier, loadTable, log);
     const rows = new RowRuns(log);
     if (log.count > 0) rows.add(0, log.count);
-    const otherBuckets = map.bucketChunks.flatMap(({ digest }) => data.buckets.get(digest) ?? []);
+    const otherBuckets = map.bucketChunks.flatMap(({ digest }) => chunkVerifier.buckets.get(digest) ?? []);
     return [
       ...findBucketMismatches(summary, otherBuckets, { rows: rows.count, bytes }),
       ...findStatusHashMismatches(summary, otherBuckets, rows),
@@ -180,7 +183,7 @@ async function verifyHashes(
 }
 
 /** Appends the snapshot's live rows to `log` in revision order, and returns their total size. */
-async function gatherRows(
+async function appendLiveRowsToLog(
   { rowChunks }: SnapshotMap,
   { keys }: Pick<ChunkVerifier, 'keys'>,
   loadTable: LoadTable,
@@ -216,14 +219,14 @@ async function gatherRows(
 
 function findBucketMismatches(
   { buckets }: SnapshotSummary,
-  others: readonly BucketTotals[],
-  key: { rows: number; bytes: number },
+  otherBuckets: readonly BucketTotals[],
+  keyBucketTotals: { rows: number; bytes: number },
 ): string[] {
   const countsByBucket = new Map(
-    others.map(({ name, rows, bytes, sequence }) => [toLatin1(name), `${rows} ${bytes} ${sequence}`]),
+    otherBuckets.map(({ name, rows, bytes, sequence }) => [toLatin1(name), `${rows} ${bytes} ${sequence}`]),
   );
   const sequence = buckets.find(({ name }) => name === KEY_BUCKET)?.sequence ?? '0';
-  countsByBucket.set(KEY_BUCKET, `${key.rows} ${key.bytes} ${sequence}`);
+  countsByBucket.set(KEY_BUCKET, `${keyBucketTotals.rows} ${keyBucketTotals.bytes} ${sequence}`);
   const recordedBuckets = new Map(
     buckets.map(({ name, rows, bytes, sequence: s }) => [name, `${rows} ${bytes} ${s}`]),
   );
@@ -234,12 +237,12 @@ function findBucketMismatches(
 
 function findStatusHashMismatches(
   { statusHash }: SnapshotSummary,
-  others: readonly BucketTotals[],
+  otherBuckets: readonly BucketTotals[],
   rows: RowSequence,
 ): string[] {
   const status = new StatusHash();
   const allBuckets = [
-    ...others.map((facts) => ({ name: Buffer.from(facts.name), facts })),
+    ...otherBuckets.map((facts) => ({ name: Buffer.from(facts.name), facts })),
     { name: Buffer.from(KEY_BUCKET), facts: undefined },
   ].sort((a, b) => a.name.compare(b.name));
   for (const { name, facts } of allBuckets) {

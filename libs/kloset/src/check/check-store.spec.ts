@@ -1,4 +1,4 @@
-import { chunkName, snapshotName, tableName, STORE_FILE } from '../format/object-names.ts';
+import { chunkName, snapshotRecordName, tableName, STORE_FILE } from '../format/object-names.ts';
 import { withDigest } from '../cluster/cluster-folder.ts';
 import { checkStore } from './check-store.ts';
 import { damageObject, flipBit } from './testing/damage.ts';
@@ -87,7 +87,7 @@ describe('a check without a key', () => {
   });
 
   it('names only the affected snapshot for a corrupt record', async () => {
-    const object = snapshotName(first.cluster.id, first.summary.id);
+    const object = snapshotRecordName(first.cluster.id, first.summary.id);
     await corrupt(object, (bytes) => flipBit(bytes, bytes.length - 1));
     const { problems, snapshots } = await checkStore(test);
     expect(problems).toMatchObject([{ object, kind: 'snapshot', problem: 'rotten', neededBy: ids(first) }]);
@@ -95,7 +95,7 @@ describe('a check without a key', () => {
   });
 
   it('reports a record in a newer format as impossible to check', async () => {
-    const object = snapshotName(first.cluster.id, first.summary.id);
+    const object = snapshotRecordName(first.cluster.id, first.summary.id);
     await corrupt(object, (bytes) => {
       bytes[3] = 9;
       return bytes;

@@ -37,25 +37,33 @@ export async function checkStore(
     cluster === undefined ? undefined : await resolveClusterFolder(storage, cluster, ring);
   // A full check takes hours, so it lists each cluster again when it gets there instead of keeping these
   // listings.
-  const survey = await listStoreContents(
+  const storeListing = await listStoreContents(
     storage,
     selectedFolder,
     options.reads !== undefined && options.reads !== 'all',
     signal,
   );
-  if (!survey.hasStoreFile && survey.clusters.length === 0) throw notAStoreError(storage, survey);
+  if (!storeListing.hasStoreFile && storeListing.clusters.length === 0)
+    throw notAStoreError(storage, storeListing);
 
-  const report = createCheckTracker(survey.bytes, progress);
+  const report = createCheckTracker(storeListing.bytes, progress);
   const checkContext = { storage, options, report };
-  const roots = await checkRootFiles(checkContext, [...survey.keyFiles, ...survey.announcements]);
-  if (ring !== undefined && roots.storeFile !== undefined && roots.storeFile.store !== ring.store) {
+  const rootFilesResult = await checkRootFiles(checkContext, [
+    ...storeListing.keyFiles,
+    ...storeListing.announcements,
+  ]);
+  if (
+    ring !== undefined &&
+    rootFilesResult.storeFile !== undefined &&
+    rootFilesResult.storeFile.store !== ring.store
+  ) {
     throw new KlosetStoreError(
       'key.wrong-store',
-      `The key belongs to store ${ring.store}, but this is store ${roots.storeFile.store}.`,
+      `The key belongs to store ${ring.store}, but this is store ${rootFilesResult.storeFile.store}.`,
       { advice: 'Use the key that belongs to this store.' },
     );
   }
-  for (const id of survey.clusters) {
+  for (const id of storeListing.clusters) {
     const openedCluster =
       ring === undefined || (ring.clusterOnly !== undefined && ring.clusterOnly.id !== id)
         ? undefined
@@ -63,30 +71,32 @@ export async function checkStore(
             store: {
               storage,
               id: ring.store,
-              created: roots.storeFile?.created ?? '',
+              created: rootFilesResult.storeFile?.created ?? '',
               onRecovered: ignoreRecovery,
             },
             ring,
             id,
           };
-    await checkCluster(storage, id, openedCluster, options, report, survey);
+    await checkCluster(storage, id, openedCluster, options, report, storeListing);
   }
-  warnAboutUnknownNames(survey, report.warnings);
-  const rootResult = await reviseProblemsWithRootCopies(
+  warnAboutUnknownNames(storeListing, report.warnings);
+  const rootFileProblems = await reviseProblemsWithRootCopies(
     checkContext,
-    survey,
-    ring?.store ?? roots.storeFile?.store,
-    roots.problems([...report.snapshots].sort()),
+    storeListing,
+    ring?.store ?? rootFilesResult.storeFile?.store,
+    rootFilesResult.problems([...report.snapshots].sort()),
   );
-  const rules = await findHarmfulRules(storage, signal);
-  const fatalRules = (rules ?? []).filter(({ isFatal }) => isFatal);
-  report.warnings.push(...(rules ?? []).filter(({ isFatal }) => !isFatal).map(({ message }) => message));
+  const harmfulLifecycleRules = await findHarmfulRules(storage, signal);
+  const fatalRules = (harmfulLifecycleRules ?? []).filter(({ isFatal }) => isFatal);
+  report.warnings.push(
+    ...(harmfulLifecycleRules ?? []).filter(({ isFatal }) => !isFatal).map(({ message }) => message),
+  );
   const problems = [
     ...fatalRules.map(({ rule, message }): CheckProblem => {
       const object = `the lifecycle rule ${JSON.stringify(rule)}`;
       return { object, kind: 'store', cluster: undefined, problem: 'endangered', message, neededBy: [] };
     }),
-    ...rootResult,
+    ...rootFileProblems,
     ...report.problems,
   ];
   return {
@@ -96,14 +106,14 @@ export async function checkStore(
     warnings: [...new Set(report.warnings)],
     objects: report.done.objects,
     bytes: report.done.bytes,
-    clusters: survey.clusters.length,
+    clusters: storeListing.clusters.length,
     snapshots: report.snapshots.length,
     orphans: report.orphans,
     frozen: report.left,
     listed: report.listed,
     incomplete: report.incomplete,
     gaps: report.gaps,
-    rulesKnown: rules !== undefined,
+    rulesKnown: harmfulLifecycleRules !== undefined,
     noted: report.noted,
     putBack: report.putBack,
   };

@@ -1,13 +1,13 @@
 import {
   chunkName,
   clusterConfigObjectName,
-  snapshotName,
+  snapshotRecordName,
   STORE_FILE,
   tableName,
 } from '../format/object-names.ts';
 import { putSegment } from '../change-log/segment.ts';
 import { putMarker } from '../markers/markers.ts';
-import { readNote } from '../damage/damage-notes.ts';
+import { readDamageNote } from '../damage/damage-notes.ts';
 import { listClusterObjects } from '../cluster/cluster-folder.ts';
 import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
 import { checkStore } from './check-store.ts';
@@ -33,7 +33,7 @@ beforeEach(async () => {
 });
 afterEach(() => test.remove());
 
-const record = ({ cluster, summary }: SnapshotParts): string => snapshotName(cluster.id, summary.id);
+const record = ({ cluster, summary }: SnapshotParts): string => snapshotRecordName(cluster.id, summary.id);
 const needed = (kind: 'chunk' | 'table', { cluster, needs }: SnapshotParts = first): string => {
   const { digest } = needs.find((each) => each.kind === kind)!;
   return (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest);
@@ -126,7 +126,7 @@ describe('a check of a versioned bucket', () => {
     await corrupt(needed('chunk'));
     const result = await check({ note: true });
     const { notes } = await listClusterObjects(first.cluster);
-    expect((await readNote(first.cluster, notes[0]!)).objects).toEqual(result.noted);
+    expect((await readDamageNote(first.cluster, notes[0]!)).objects).toEqual(result.noted);
     expect(result.noted).toEqual([needed('chunk').split('/').at(-1)]);
   });
 

@@ -1,6 +1,6 @@
 import { copyFile } from 'node:fs/promises';
 import path from 'node:path';
-import { snapshotName, tableName } from '../format/object-names.ts';
+import { snapshotRecordName, tableName } from '../format/object-names.ts';
 import { addEpoch, createMasterBundle, createOwnerRing } from '../keys/master-bundle.ts';
 import {
   createCredentialRing,
@@ -10,7 +10,7 @@ import {
 import { listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putConfigWithDefinition, putRecord, forgedCluster } from '../spec-support/forged-objects.ts';
 import { rotateKeys } from '../key-management/key-rotation.ts';
-import { readNote } from '../damage/damage-notes.ts';
+import { readDamageNote } from '../damage/damage-notes.ts';
 import { checkStore } from './check-store.ts';
 import { damageObject, flipBit } from './testing/damage.ts';
 import { sampleRows } from './testing/plain-rows.ts';
@@ -35,7 +35,7 @@ describe('a check with a key', () => {
     'writer of one cluster': createCredentialRing(issueWriterCredential(test.bundle, 'one')),
     keeper: createCredentialRing(issueMaintenanceCredential(test.bundle)),
   });
-  const record = ({ cluster, summary }: SnapshotParts): string => snapshotName(cluster.id, summary.id);
+  const record = ({ cluster, summary }: SnapshotParts): string => snapshotRecordName(cluster.id, summary.id);
 
   it('finds nothing wrong with an intact store, with any kind of key', async () => {
     await putSnapshot(test, { cluster: 'two', chunks: [sampleRows(2, 3)], time: HOUR(1), attachment: 'x' });
@@ -72,7 +72,7 @@ describe('a check with a key', () => {
 
   it('finds a record that was renamed, or replayed under another id', async () => {
     const second = await putSnapshot(test, { cluster: 'one', chunks: [sampleRows(2, 3)], time: HOUR(1) });
-    const replayed = snapshotName(first.cluster.id, '20300101t000000000z-00000000');
+    const replayed = snapshotRecordName(first.cluster.id, '20300101t000000000z-00000000');
     await copyFile(path.join(test.folder, record(first)), path.join(test.folder, replayed));
     const undo = await damageObject(test.folder, record(second), () => undefined);
     await copyFile(path.join(test.folder, record(first)), path.join(test.folder, record(second)));
@@ -90,7 +90,7 @@ describe('a check with a key', () => {
 
   it('finds a record and a configuration that were copied from another cluster', async () => {
     const other = await putSnapshot(test, { cluster: 'two', chunks: [sampleRows(2, 3)], time: HOUR(1) });
-    const stray = snapshotName(first.cluster.id, other.summary.id);
+    const stray = snapshotRecordName(first.cluster.id, other.summary.id);
     await copyFile(path.join(test.folder, record(other)), path.join(test.folder, stray));
     const config = `clusters/${first.cluster.id}/config/00000001`;
     await damageObject(test.folder, config, () => undefined);
@@ -177,7 +177,7 @@ describe('a check with a key', () => {
     expect(await checkStore(test, { ring: test.ring })).toMatchObject({ sound: false, noted: [] });
     const { notes } = await listClusterObjects(first.cluster);
     expect(notes).toHaveLength(1);
-    expect((await readNote(first.cluster, notes[0]!)).objects).toEqual([corrupt]);
+    expect((await readDamageNote(first.cluster, notes[0]!)).objects).toEqual([corrupt]);
   });
 
   it('continues with a warning if the damage note cannot be written', async () => {

@@ -45,7 +45,7 @@ export function addFinding(check: ClusterCheck, object: string, finding: Finding
  * Runs a decryption with the available keys.
  * @returns undefined, with a warning, if a credential is too old for the object's key epoch
  */
-export function tryDecrypt<T>({ cluster, report }: ClusterCheck, open: () => T): T | undefined {
+export function decryptUnlessKeyTooOld<T>({ cluster, report }: ClusterCheck, open: () => T): T | undefined {
   try {
     return open();
   } catch (error) {
@@ -65,7 +65,7 @@ export function collectProblems(check: ClusterCheck): CheckProblem[] {
   const findingsByDigest = new Map(
     [...damagedObjects.values()].map(({ kind, id: digest, found }) => [`${kind} ${digest}`, found]),
   );
-  const users = new Map(
+  const snapshotsNeedingObject = new Map(
     [...neededObjects.neededBy(({ kind, digest }) => findingsByDigest.has(`${kind} ${digest}`))].map(
       ([{ kind, digest }, snapshots]) => [`${kind} ${digest}`, snapshots],
     ),
@@ -81,7 +81,7 @@ export function collectProblems(check: ClusterCheck): CheckProblem[] {
       kind: kind as Exclude<ObjectKind, 'unknown'>,
       cluster: id,
       ...found,
-      neededBy: kind === 'snapshot' ? [name] : (users.get(`${kind} ${name}`) ?? []),
+      neededBy: kind === 'snapshot' ? [name] : (snapshotsNeedingObject.get(`${kind} ${name}`) ?? []),
     };
   });
 }
@@ -92,7 +92,7 @@ export function getEffectiveMap(
   snapshot: string,
   map: SnapshotMap,
 ): SnapshotMap {
-  const loss = incomplete.get(snapshot);
+  const lostDigests = incomplete.get(snapshot);
   const repairedMap = applyReplacementsToMap(map, replacements);
-  return loss === undefined ? repairedMap : withoutChunks(repairedMap, loss);
+  return lostDigests === undefined ? repairedMap : withoutChunks(repairedMap, lostDigests);
 }

@@ -18,7 +18,9 @@ export interface Finding {
 }
 
 /** Runs `work`, and returns an object error as a finding instead of throwing it. */
-export async function catchFinding<T>(work: () => Promise<T> | T): Promise<T | { readonly found: Finding }> {
+export async function catchErrorAsFinding<T>(
+  work: () => Promise<T> | T,
+): Promise<T | { readonly found: Finding }> {
   try {
     return await work();
   } catch (error) {
@@ -108,9 +110,9 @@ export function createCheckTracker(
   expected: number,
   progress: ((done: CheckProgress) => void) | undefined,
 ): Report {
-  const remainingTotals = { objects: 0, bytes: 0, snapshots: 0 };
-  const listedTotals = { objects: 0, bytes: 0 };
-  const totals = { objects: 0, bytes: 0, expected };
+  const frozenTotals = { objects: 0, bytes: 0, snapshots: 0 };
+  const listedOnlyTotals = { objects: 0, bytes: 0 };
+  const readTotals = { objects: 0, bytes: 0, expected };
   return {
     problems: [],
     warnings: [],
@@ -119,26 +121,26 @@ export function createCheckTracker(
     snapshots: [],
     copies: [],
     orphans: { count: 0, bytes: 0 },
-    done: totals,
-    left: remainingTotals,
+    done: readTotals,
+    left: frozenTotals,
     known: [],
     incomplete: [],
     gaps: [],
-    listed: listedTotals,
+    listed: listedOnlyTotals,
     passed(bytes) {
-      listedTotals.objects++;
-      listedTotals.bytes += bytes;
-      totals.expected -= bytes;
+      listedOnlyTotals.objects++;
+      listedOnlyTotals.bytes += bytes;
+      readTotals.expected -= bytes;
     },
     frozen(bytes) {
-      remainingTotals.objects++;
-      remainingTotals.bytes += bytes;
-      totals.expected -= bytes;
+      frozenTotals.objects++;
+      frozenTotals.bytes += bytes;
+      readTotals.expected -= bytes;
     },
     read(bytes) {
-      totals.objects++;
-      totals.bytes += bytes;
-      progress?.({ ...totals });
+      readTotals.objects++;
+      readTotals.bytes += bytes;
+      progress?.({ ...readTotals });
     },
   };
 }
@@ -164,7 +166,7 @@ interface RevisedFinding<T> {
  * @param originalFinding the problem with the current object
  * @param verify throws a KlosetStoreError for bytes that are not the expected object
  */
-export async function tryOlderVersions<T>(
+export async function tryRecoverFromOlderVersion<T>(
   { storage, options, report }: CheckContext,
   name: string,
   originalFinding: Finding,
@@ -188,13 +190,13 @@ export async function tryOlderVersions<T>(
       .trimEnd();
     return { found: { ...originalFinding, message }, result: undefined };
   }
-  const version = `version ${intactVersion.version} of ${intactVersion.modified.toISOString()} is intact`;
+  const intactVersionPhrase = `version ${intactVersion.version} of ${intactVersion.modified.toISOString()} is intact`;
   if (originalFinding.problem !== 'missing') {
     return {
       result: intactVersion.result,
       found: {
         problem: 'overwritten',
-        message: `${name} was overwritten; its older ${version}, and restores use it. To fix this, delete the newer versions by their ids with your storage provider's tools, which needs permission to delete versions.`,
+        message: `${name} was overwritten; its older ${intactVersionPhrase}, and restores use it. To fix this, delete the newer versions by their ids with your storage provider's tools, which needs permission to delete versions.`,
       },
     };
   }
@@ -208,7 +210,7 @@ export async function tryOlderVersions<T>(
     result: intactVersion.result,
     found: {
       problem: 'deleted',
-      message: `${name} was deleted; its older ${version}, ${effectOnRestores}. ${
+      message: `${name} was deleted; its older ${intactVersionPhrase}, ${effectOnRestores}. ${
         restoreOutcome ?? 'To fix this, run check with --undelete, or remove the delete marker.'
       }`,
     },
@@ -237,7 +239,7 @@ export async function restoreDeletedObject(
 /**
  * Whether a finding means that the object is unusable, rather than available from an older version or a copy.
  */
-export function isLost(finding: Pick<Finding, 'problem'> | undefined): boolean {
+export function isObjectUnusable(finding: Pick<Finding, 'problem'> | undefined): boolean {
   return (
     finding !== undefined && !['overwritten', 'deleted', 'copied', 'endangered'].includes(finding.problem)
   );

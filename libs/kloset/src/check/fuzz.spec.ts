@@ -8,8 +8,8 @@ import { encodeBlocksPayload, encodeBucketsPayload } from '../format/bucket-and-
 import {
   chunkName,
   newTimestampedId,
-  noteName,
-  snapshotName,
+  damageNoteName,
+  snapshotRecordName,
   STORE_FILE,
   tableName,
 } from '../format/object-names.ts';
@@ -104,7 +104,7 @@ describe('a check of maliciously crafted objects', () => {
       fc.asyncProperty(parts, mutation, async (part, mutate) => {
         const id = newTimestampedId(new Date());
         const object = mutatedRecord(id, part, mutate);
-        await putRaw(snapshotName(base.cluster.id, id), object, check);
+        await putRaw(snapshotRecordName(base.cluster.id, id), object, check);
       }),
       { numRuns: 20 },
     );
@@ -123,11 +123,11 @@ describe('a check of maliciously crafted objects', () => {
         check,
       );
       await test.storage.put(
-        noteName(base.cluster.id, id),
+        damageNoteName(base.cluster.id, id),
         encryptObject(test.ring, base.cluster.id, what, [plain]),
       );
       await check();
-      await test.storage.delete(noteName(base.cluster.id, id));
+      await test.storage.delete(damageNoteName(base.cluster.id, id));
     }));
 
   it('survives arbitrary chunk bytes with a matching digest', () =>
@@ -207,7 +207,7 @@ describe('a check of maliciously crafted objects', () => {
     });
     const name = table && tableName(cluster.id, table.digest);
     if (name !== undefined) await test.storage.put(name, table!.parts);
-    await putRaw(snapshotName(cluster.id, id), record, work);
+    await putRaw(snapshotRecordName(cluster.id, id), record, work);
     if (name !== undefined) await test.storage.delete(name);
   }
 

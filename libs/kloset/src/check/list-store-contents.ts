@@ -39,30 +39,30 @@ export interface Survey {
 }
 
 /**
- * @param cluster the folder id of the only cluster to list, or undefined for all
+ * @param clusterId the folder id of the only cluster to list, or undefined for all
  * @param keepListings whether to keep the listings of the clusters
  */
 export async function listStoreContents(
   storage: Storage,
-  cluster: string | undefined,
+  clusterId: string | undefined,
   keepListings: boolean,
   signal: AbortSignal | undefined,
 ): Promise<Survey> {
   const clusters = new Set<string>();
   let listingBuilders = keepListings ? new Map<string, ReturnType<typeof createListingBuilder>>() : undefined;
   const changeLogObjects: (ListedSegment & ParsedName)[] = [];
-  let names = 0;
+  let clusterObjectCount = 0;
   const keyFiles: string[] = [];
   const unknownNames: string[] = [];
   const announcements: string[] = [];
-  let count = 0;
+  let unknownNameCount = 0;
   let bytes = 0;
   let hasStoreFile = false;
-  for await (const object of listObjects(storage, cluster, signal)) {
+  for await (const object of listObjects(storage, clusterId, signal)) {
     const { name, size } = object;
     const parsedName = parseObjectName(name);
     if (parsedName.kind === 'unknown') {
-      if (++count <= MAX_UNKNOWN) unknownNames.push(name);
+      if (++unknownNameCount <= MAX_UNKNOWN) unknownNames.push(name);
       continue;
     }
     bytes += size;
@@ -72,7 +72,7 @@ export async function listStoreContents(
     else if (parsedName.cluster === '') announcements.push(name);
     else {
       clusters.add(parsedName.cluster);
-      if (listingBuilders !== undefined && ++names > MAX_KEPT_NAMES) listingBuilders = undefined;
+      if (listingBuilders !== undefined && ++clusterObjectCount > MAX_KEPT_NAMES) listingBuilders = undefined;
       if (parsedName.kind === 'followed') {
         if (listingBuilders !== undefined) changeLogObjects.push({ ...object, ...parsedName });
       } else {
@@ -83,7 +83,7 @@ export async function listStoreContents(
     }
     requireMemoryForNames(clusters.size + keyFiles.length + announcements.length, storage.url);
   }
-  const deletedObjects = await listDeletedObjects(storage, cluster, signal);
+  const deletedObjects = await listDeletedObjects(storage, clusterId, signal);
   for (const name of deletedObjects.keys()) {
     const parsedName = parseObjectName(name);
     if (parsedName.kind === 'snapshot') clusters.add(parsedName.cluster);
@@ -101,22 +101,22 @@ export async function listStoreContents(
     listings: listingBuilders && new Map([...listingBuilders].map(([id, { listing }]) => [id, listing()])),
     changeLogs: listingBuilders && Map.groupBy(changeLogObjects, (each) => each.cluster),
     removed: deletedObjects,
-    unknown: { count, names: unknownNames },
+    unknown: { count: unknownNameCount, names: unknownNames },
   };
 }
 
 async function* listObjects(
   storage: Storage,
-  cluster: string | undefined,
+  clusterId: string | undefined,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<ObjectInfo> {
-  if (cluster === undefined) {
+  if (clusterId === undefined) {
     yield* storage.list('', { signal });
     return;
   }
-  yield* storage.list(clusterPrefix(cluster), { signal });
-  if ((await listClustersWithChangeLog({ storage }))?.has(cluster) === true)
-    yield* storage.list(changeLogPrefix(cluster), { signal });
+  yield* storage.list(clusterPrefix(clusterId), { signal });
+  if ((await listClustersWithChangeLog({ storage }))?.has(clusterId) === true)
+    yield* storage.list(changeLogPrefix(clusterId), { signal });
   for (const prefix of ROOT_PREFIXES) yield* storage.list(prefix, { signal });
   const file = await storage.stat(STORE_FILE, { signal });
   if (file !== undefined) yield file;
@@ -125,10 +125,10 @@ async function* listObjects(
 /** Adds the deleted records, configurations, pins and replacement markers that still have an older version to a listing. */
 export function withDeletedObjects(
   listing: ClusterListing,
-  cluster: string,
+  clusterId: string,
   removed: Survey['removed'],
 ): ClusterListing {
-  const names = [...removed.keys()].map(parseObjectName).filter((name) => name.cluster === cluster);
+  const names = [...removed.keys()].map(parseObjectName).filter((name) => name.cluster === clusterId);
   const addDeleted = (kind: ParsedName['kind'], ids: readonly string[]): string[] =>
     [...new Set([...ids, ...names.filter((name) => name.kind === kind).map(({ id }) => id)])].sort();
   const { snapshots, configs, markers } = listing;
@@ -145,10 +145,10 @@ export function withDeletedObjects(
 }
 
 /** Returns the deleted change-log objects of a cluster that still have an older version. */
-export function listDeletedSegments(cluster: string, removed: Survey['removed']): ListedSegment[] {
+export function listDeletedSegments(clusterId: string, removed: Survey['removed']): ListedSegment[] {
   return [...removed.values()].flatMap(({ name, modified, size }) => {
     const parsedName = parseObjectName(name);
-    return parsedName.kind === 'followed' && parsedName.cluster === cluster
+    return parsedName.kind === 'followed' && parsedName.cluster === clusterId
       ? { id: parsedName.id, modified, size }
       : [];
   });
@@ -157,11 +157,11 @@ export function listDeletedSegments(cluster: string, removed: Survey['removed'])
 /** Lists the objects behind delete markers in a versioned bucket. Deletions by etcd-kloset leave no delete markers. */
 async function listDeletedObjects(
   { versions }: Storage,
-  cluster: string | undefined,
+  clusterId: string | undefined,
   signal: AbortSignal | undefined,
 ): Promise<Map<string, ObjectInfo>> {
   const prefixes =
-    cluster === undefined ? [''] : [clusterPrefix(cluster), changeLogPrefix(cluster), ...ROOT_PREFIXES];
+    clusterId === undefined ? [''] : [clusterPrefix(clusterId), changeLogPrefix(clusterId), ...ROOT_PREFIXES];
   const deletedObjects = new Map<string, ObjectInfo>();
   for (const prefix of prefixes)
     for (const info of (await versions?.removed?.(prefix, { signal })) ?? [])

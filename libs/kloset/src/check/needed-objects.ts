@@ -25,8 +25,8 @@ export function createNeededObjectIndex(): NeededObjectIndex {
   const objectsBySnapshot = new Map<string, Uint32Array>();
 
   const getOrAssignIndex = (object: NeededObject): number => {
-    const knownPlace = indexesByKind[object.kind].get(object.digest);
-    if (knownPlace !== undefined) return knownPlace;
+    const existingIndex = indexesByKind[object.kind].get(object.digest);
+    if (existingIndex !== undefined) return existingIndex;
     indexesByKind[object.kind].set(object.digest, allObjects.length);
     return allObjects.push(object) - 1;
   };

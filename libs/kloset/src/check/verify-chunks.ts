@@ -4,7 +4,7 @@ import {
   findUserKey,
   createKeyHasher,
   type KeyHasher,
-  openPrivateFile,
+  openAnonymousTempFile,
   readFully,
   writeFully,
 } from '@etcd-kloset/mvcc';
@@ -29,7 +29,7 @@ import {
 import { type ClusterCheck, addFinding } from './cluster-check-state.ts';
 import { type NeededObjectIndex } from './needed-objects.ts';
 import { type DigestedObject } from './check-objects.ts';
-import { getObject } from '../store/read-object.ts';
+import { readUnverifiedObject } from '../store/read-object.ts';
 
 /** The totals of a bucket other than `key`, which are needed to recompute the status hash. */
 export interface BucketTotals {
@@ -68,10 +68,10 @@ export function createChunkVerifier(
   const readSection = createSectionReader(cluster, check.needs);
   const hasherForEpoch = createRowHasherCache(cluster);
 
-  const openChunkBytes = (digest: string, bytes: Uint8Array): OpenChunk => {
+  const decryptChunk = (digest: string, bytes: Uint8Array): OpenChunk => {
     const name = chunkName(id, digest);
-    const tooLarge = checkChunkFitsMemory(bytes, name);
-    if (tooLarge !== undefined) throw tooLarge;
+    const tooLargeError = checkChunkFitsMemory(bytes, name);
+    if (tooLargeError !== undefined) throw tooLargeError;
     return openChunk(bytes, (epoch) => ring.dataPrivateKey(epoch), { store: ring.store, cluster: id }, name);
   };
 
@@ -79,7 +79,7 @@ export function createChunkVerifier(
     const kind = claims.kindOf(digest);
     // A chunk that no map names is an orphan, or belongs to a record that could not be decrypted.
     if (kind === undefined) return;
-    const chunk = openChunkBytes(digest, bytes ?? (await getObject(store, name, size)));
+    const chunk = decryptChunk(digest, bytes ?? (await readUnverifiedObject(store, name, size)));
     if (chunk.kind !== kind) {
       addFinding(
         check,
@@ -90,14 +90,14 @@ export function createChunkVerifier(
     }
     // Row hashes use the id key of the chunk's epoch, not the table's, because sections move between tables.
     const hashRow = hasherForEpoch(decodeHeader('KLC', head, name));
-    const candidates = places.get(digest) ?? [undefined];
+    const tableLocations = places.get(digest) ?? [undefined];
     const faults: { readonly place: ChunkPlace | undefined; readonly fault: string }[] = [];
-    for (const location of candidates) {
+    for (const location of tableLocations) {
       const fault = await findContentMismatch(chunk, digest, location, hashRow);
       if (fault !== undefined) faults.push({ place: location, fault });
     }
     verifiedChunks.add(digest);
-    if (faults.length === candidates.length)
+    if (faults.length === tableLocations.length)
       addFinding(check, name, buildInconsistentFinding(name, faults[0]!.fault));
     else
       for (const { place: location, fault } of faults)
@@ -113,8 +113,8 @@ export function createChunkVerifier(
   ): Promise<string | undefined> => {
     switch (chunk.kind) {
       case 'buckets': {
-        const facts = decodeBucketsPayload(chunk.index(), chunk.values()).map(computeBucketTotals);
-        buckets.set(digest, facts);
+        const bucketTotals = decodeBucketsPayload(chunk.index(), chunk.values()).map(computeBucketTotals);
+        buckets.set(digest, bucketTotals);
         return undefined;
       }
       case 'blocks': {
@@ -134,11 +134,17 @@ export function createChunkVerifier(
   };
   const readColumns = async (place: ChunkPlace): Promise<RowColumns> =>
     decodeColumns(await readSection(place));
-  const reportUnreadDisagreements = (): void => {
+  const reportUnreadChunkTableConflicts = (): void => {
     for (const digest of places.keys())
       if (!verifiedChunks.has(digest)) reportTableDisagreement(check, places, digest);
   };
-  return { keys, buckets, verify: verifyChunk, reportUnreadDisagreements, open: openChunkBytes };
+  return {
+    keys,
+    buckets,
+    verify: verifyChunk,
+    reportUnreadDisagreements: reportUnreadChunkTableConflicts,
+    open: decryptChunk,
+  };
 }
 
 /** Reports a table that is wrong about a chunk that another table describes correctly. */
@@ -296,7 +302,7 @@ export function createKeyHashStore(folder: string, maxMemoryBytes = MAX_MEMORY_B
   const spillLocations = new Map<string, { position: number; length: number }>();
   let heldBytes = 0;
   let fd: number | undefined;
-  let end = 0;
+  let spillFileSize = 0;
   return {
     put(chunk, hashes) {
       if (heldBytes + hashes.byteLength <= maxMemoryBytes) {
@@ -304,10 +310,10 @@ export function createKeyHashStore(folder: string, maxMemoryBytes = MAX_MEMORY_B
         heldBytes += hashes.byteLength;
         return;
       }
-      fd ??= openPrivateFile(folder);
-      writeFully(fd, asBytes(hashes), end);
-      spillLocations.set(chunk, { position: end, length: hashes.length });
-      end += hashes.byteLength;
+      fd ??= openAnonymousTempFile(folder);
+      writeFully(fd, asBytes(hashes), spillFileSize);
+      spillLocations.set(chunk, { position: spillFileSize, length: hashes.length });
+      spillFileSize += hashes.byteLength;
     },
     get(chunk) {
       const location = spillLocations.get(chunk);

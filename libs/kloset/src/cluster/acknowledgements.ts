@@ -9,18 +9,18 @@ const MAX_TOKENS = 1000;
 
 /** The tokens of the cluster's problems that an operator has acknowledged. @throws StorageError */
 export async function readAcknowledgements(cluster: Cluster): Promise<string[]> {
-  return listTokens(await readMonitoringRecord(cluster, 'acknowledged'));
+  return listAcknowledgedTokens(await readMonitoringRecord(cluster, 'acknowledged'));
 }
 
 /** Closes problems for the command line and the services alike. @returns all acknowledged tokens @throws StorageError */
-export async function acknowledge(cluster: Cluster, tokens: readonly string[]): Promise<string[]> {
+export async function storeAcknowledgements(cluster: Cluster, tokens: readonly string[]): Promise<string[]> {
   const addTokens = (record: unknown): object => ({
-    tokens: [...new Set([...listTokens(record), ...tokens])].slice(-MAX_TOKENS),
+    tokens: [...new Set([...listAcknowledgedTokens(record), ...tokens])].slice(-MAX_TOKENS),
   });
-  return listTokens(await updateMonitoringRecord(cluster, 'acknowledged', addTokens));
+  return listAcknowledgedTokens(await updateMonitoringRecord(cluster, 'acknowledged', addTokens));
 }
 
-function listTokens(record: unknown): string[] {
+function listAcknowledgedTokens(record: unknown): string[] {
   const { tokens } = (record ?? {}) as { tokens?: unknown };
   return Array.isArray(tokens) ? tokens.filter((token) => typeof token === 'string') : [];
 }
@@ -29,6 +29,6 @@ function listTokens(record: unknown): string[] {
  * Builds the acknowledgement token that confirms that the cluster name now refers to a different cluster than when this
  * snapshot was taken. The next backup honours it.
  */
-export function buildNewClusterConfirmation(snapshot: string): string {
+export function buildNewClusterConfirmationToken(snapshot: string): string {
   return `new-cluster/${snapshot}`;
 }

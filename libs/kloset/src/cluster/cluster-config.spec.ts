@@ -1,6 +1,6 @@
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { clusterConfigObjectName, snapshotName } from '../format/object-names.ts';
+import { clusterConfigObjectName, snapshotRecordName } from '../format/object-names.ts';
 import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encryptObject } from '../objects/metadata-object.ts';
@@ -86,7 +86,7 @@ describe('the name of a cluster', () => {
     expect(await namesFor()).toEqual([id]);
     const summary = sampleSummary({ cluster: 'prod' });
     const parts = encryptRecord(test.ring, id, summary, { tables: [], rowChunks: [], bucketChunks: [] }, []);
-    await test.storage.put(snapshotName(id, summary.id), parts);
+    await test.storage.put(snapshotRecordName(id, summary.id), parts);
     expect(await namesFor()).toEqual(['prod']);
   });
 

@@ -16,9 +16,9 @@ import {
 } from './cluster-folder.ts';
 import { type Store } from '../store/store.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
-import { decodeHeader, requireNameMatchesFolder } from '../objects/header.ts';
+import { decodeHeader, requireClusterNameMatchesFolder } from '../objects/header.ts';
 import { decryptObject, encryptObject } from '../objects/metadata-object.ts';
-import { verifyChecksumTrailer } from '../crypto/digests.ts';
+import { verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
 import { listWithinMemoryLimit, putObject, readObject } from '../store/read-object.ts';
 
 interface ConfigObject {
@@ -58,16 +58,16 @@ export async function ensureClusterConfigObject(
   now: Date,
   warn?: (sentence: string) => void,
 ): Promise<void> {
-  const newestConfig = configs.at(-1);
+  const newestConfigNumber = configs.at(-1);
   const createdAt = now.toISOString();
-  if (newestConfig === undefined) {
+  if (newestConfigNumber === undefined) {
     await putClusterConfigObject(cluster, 1, { name, created: createdAt });
     return;
   }
-  if (!(await isClusterConfigObjectCorrupt(cluster, newestConfig))) return;
+  if (!(await isClusterConfigObjectCorrupt(cluster, newestConfigNumber))) return;
   // Another process may have repaired it or written a new definition since `configs` was listed.
-  const lastNumber = (await listClusterConfigNumbers(cluster)).at(-1) ?? newestConfig;
-  if (lastNumber !== newestConfig && !(await isClusterConfigObjectCorrupt(cluster, lastNumber))) return;
+  const lastNumber = (await listClusterConfigNumbers(cluster)).at(-1) ?? newestConfigNumber;
+  if (lastNumber !== newestConfigNumber && !(await isClusterConfigObjectCorrupt(cluster, lastNumber))) return;
   const previousDefinition = await readClusterDefinition(cluster);
   const carriedDefinition = definitionToCarryOver(previousDefinition);
   const number = Number(lastNumber) + 1;
@@ -161,11 +161,11 @@ async function isClusterConfigObjectCorrupt(cluster: Cluster, id: string): Promi
 /** Skips unreadable objects. `check` reports them. */
 async function readClusterName(cluster: Cluster): Promise<string | undefined> {
   const { configs, snapshots } = await listClusterObjects(cluster);
-  const sources = [
+  const nameReaders = [
     ...configs.map((id) => () => readClusterConfigObject(cluster, id)).reverse(),
     ...snapshots.map((id) => async () => ({ name: (await readSummary(cluster, id)).cluster })).reverse(),
   ];
-  for (const readConfig of sources) {
+  for (const readConfig of nameReaders) {
     try {
       const config: Pick<ConfigObject, 'name' | 'removed'> = await readConfig();
       return config.removed === true && snapshots.length === 0 ? undefined : config.name;
@@ -173,7 +173,7 @@ async function readClusterName(cluster: Cluster): Promise<string | undefined> {
       if (!(error instanceof KlosetStoreError)) throw error;
     }
   }
-  return sources.length === 0 ? undefined : cluster.id;
+  return nameReaders.length === 0 ? undefined : cluster.id;
 }
 
 /**
@@ -221,7 +221,7 @@ export async function readClusterDefinition(
   before = Infinity,
 ): Promise<StoredDefinition | undefined> {
   const unreadableVersions: number[] = [];
-  let namedDefinition: StoredDefinition | undefined;
+  let nameOnlyDefinition: StoredDefinition | undefined;
   for (const id of (await listClusterConfigNumbers(cluster)).reverse()) {
     const number = Number(id);
     if (number >= before) continue;
@@ -232,9 +232,9 @@ export async function readClusterDefinition(
     }
     const definition = toStoredDefinition(number, config, [...unreadableVersions]);
     if (definition.removed || definition.definition !== undefined) return definition;
-    namedDefinition ??= definition;
+    nameOnlyDefinition ??= definition;
   }
-  return namedDefinition;
+  return nameOnlyDefinition;
 }
 
 /**
@@ -243,7 +243,7 @@ export async function readClusterDefinition(
  *
  * @param change JSON of at most 2 MiB, a function that builds it from the new configuration number, or
  * `'removed'`
- * @param after the number that `readClusterDefinition` returned to the caller, or 0 if it found none. Any change
+ * @param expectedConfigNumber the number that `readClusterDefinition` returned to the caller, or 0 if it found none. Any change
  * since then is a conflict. If omitted, the current definition is replaced unconditionally
  * @returns the number of the new configuration
  * @throws KlosetStoreError `store.conflict`, `store.bad-definition`; StorageError
@@ -253,7 +253,7 @@ export async function writeClusterDefinition(
   name: string,
   change: { readonly definition: unknown } | ((number: number) => unknown) | 'removed',
   now: Date,
-  after?: number,
+  expectedConfigNumber?: number,
 ): Promise<number> {
   if (cluster.ring.clusterIdOf(name) !== cluster.id) {
     throw badDefinitionError(name, `its folder is ${cluster.ring.clusterIdOf(name)}, not ${cluster.id}`);
@@ -269,7 +269,10 @@ export async function writeClusterDefinition(
         };
   // List before reading: a concurrent write then takes the number that we try below, and we get a conflict.
   const newestVersion = Number((await listClusterConfigNumbers(cluster)).at(-1) ?? 0);
-  if (after !== undefined && after !== ((await readClusterDefinition(cluster))?.number ?? 0))
+  if (
+    expectedConfigNumber !== undefined &&
+    expectedConfigNumber !== ((await readClusterDefinition(cluster))?.number ?? 0)
+  )
     throw conflictError(name);
   const number = newestVersion + 1;
   if (number > LAST_NUMBER)
@@ -379,7 +382,7 @@ function decryptClusterConfigObject(cluster: Cluster, id: string, bytes: Uint8Ar
     object,
     "is not a cluster's configuration",
   );
-  requireNameMatchesFolder(cluster.ring, cluster.id, config.name, object);
+  requireClusterNameMatchesFolder(cluster.ring, cluster.id, config.name, object);
   return config;
 }
 
@@ -388,7 +391,7 @@ function decryptClusterConfigObject(cluster: Cluster, id: string, bytes: Uint8Ar
  * @throws `object.rotten`, `object.malformed`, `store.newer-format`
  */
 export function requireIntactClusterConfigObject(bytes: Uint8Array, name: string): void {
-  decodeHeader('KLG', verifyChecksumTrailer(bytes, name), name);
+  decodeHeader('KLG', verifyAndStripChecksumTrailer(bytes, name), name);
 }
 
 /**
@@ -403,7 +406,7 @@ export async function putClusterConfigObject(
   config: ConfigObject,
 ): Promise<'created' | 'exists'> {
   const object = clusterConfigObjectName(cluster.id, number);
-  requireNameMatchesFolder(cluster.ring, cluster.id, config.name, object);
+  requireClusterNameMatchesFolder(cluster.ring, cluster.id, config.name, object);
   const id = object.slice(object.lastIndexOf('/') + 1);
   const plaintext = new TextEncoder().encode(JSON.stringify({ format: 1, ...config }));
   const parts = encryptObject(cluster.ring, cluster.id, { magic: 'KLG', kind: 'config', id }, [plaintext]);

@@ -4,18 +4,18 @@ import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import {
   chunkName,
   clusterConfigObjectName,
-  noteName,
+  damageNoteName,
   rootCopyName,
-  snapshotName,
+  snapshotRecordName,
   tableName,
 } from '../format/object-names.ts';
 import { createTableLoader } from '../rows/live-rows.ts';
 import { encodeSummary } from '../format/snapshot-summary.ts';
-import { compressWithSize } from '../objects/metadata-object.ts';
+import { compressWithSizePrefix } from '../objects/metadata-object.ts';
 import { encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
-import { readNote } from '../damage/damage-notes.ts';
+import { readDamageNote } from '../damage/damage-notes.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { buildChunksAndTables } from '../spec-support/stored-chunks.ts';
@@ -23,7 +23,7 @@ import {
   clusterByName,
   listClusterObjects,
   readChunk,
-  readPlainRecord,
+  readRecordWithoutDecrypting,
   readSummary,
   readTable,
   withDigest,
@@ -57,8 +57,8 @@ describe('objects of a cluster', () => {
     await put(chunkName(other.id, digest('a')), 5);
     await put(chunkName(other.id, digest('b')), 6);
     await put(tableName(other.id, digest('a')), 7);
-    for (const id of ids) await put(snapshotName(other.id, id), 1);
-    for (const id of ids) await put(noteName(other.id, id), 2);
+    for (const id of ids) await put(snapshotRecordName(other.id, id), 1);
+    for (const id of ids) await put(damageNoteName(other.id, id), 2);
     for (const number of [10, 2]) await put(clusterConfigObjectName(other.id, number), 3);
     await put(rootCopyName(other.id, ids[0]), 4);
     await put(`clusters/${other.id}/later/x`, 100);
@@ -121,7 +121,7 @@ describe('objects of a cluster', () => {
     for (const [read, name] of [
       [() => readTable(cluster, digest), tableName(cluster.id, digest)],
       [() => readChunk(cluster, digest), chunkName(cluster.id, digest)],
-      [() => readPlainRecord(cluster, 'x'), snapshotName(cluster.id, 'x')],
+      [() => readRecordWithoutDecrypting(cluster, 'x'), snapshotRecordName(cluster.id, 'x')],
     ] as const) {
       await expect(read()).rejects.toMatchObject({ code: 'object.missing', context: { object: name } });
     }
@@ -134,12 +134,12 @@ describe('objects of a cluster', () => {
     const [note, megabyte] = ['20261124t193145123z-9f86d081', Buffer.alloc(1024 * 1024 + 1)];
     await test.storage.put(chunkName(big.id, chunk.digest), chunk.parts);
     await test.storage.put(tableName(big.id, table.digest), table.parts);
-    await test.storage.put(noteName(big.id, note), megabyte);
+    await test.storage.put(damageNoteName(big.id, note), megabyte);
     const load = createTableLoader(big, [{ size: table.size - 1 }]);
     for (const [read, name] of [
       [() => readChunk(big, chunk.digest, 17), chunkName(big.id, chunk.digest)],
       [() => load(table.digest), tableName(big.id, table.digest)],
-      [() => readNote(big, note), noteName(big.id, note)],
+      [() => readDamageNote(big, note), damageNoteName(big.id, note)],
     ] as const) {
       await expect(read()).rejects.toMatchObject({
         code: 'object.rotten',
@@ -153,10 +153,10 @@ describe('objects of a cluster', () => {
   it('are rejected if a record is renamed or contains another snapshot id', async () => {
     const summary = sampleSummary();
     const parts = encryptRecord(test.ring, cluster.id, summary, empty, []);
-    await test.storage.put(snapshotName(cluster.id, summary.id), parts);
+    await test.storage.put(snapshotRecordName(cluster.id, summary.id), parts);
     expect((await readSummary(cluster, summary.id)).id).toBe(summary.id);
     const renamed = summary.id.replace(/.$/, '0');
-    await test.storage.put(snapshotName(cluster.id, renamed), parts);
+    await test.storage.put(snapshotRecordName(cluster.id, renamed), parts);
     expect(await captureErrorCode(() => readSummary(cluster, renamed))).toBe('seal.does-not-open');
 
     // The summary is encrypted for the new name with the right key, but still contains the old id.
@@ -171,11 +171,11 @@ describe('objects of a cluster', () => {
       epoch: 1,
     };
     const [head, , ...rest] = parts.slice(0, -1) as [Uint8Array, Uint8Array, ...Uint8Array[]];
-    const ciphertext = encryptMetadata({ key, context }, compressWithSize([encodeSummary(summary)]));
+    const ciphertext = encryptMetadata({ key, context }, compressWithSizePrefix([encodeSummary(summary)]));
     const newHead = Buffer.from(head);
     newHead.writeUInt32LE(ciphertext.length, 9);
     await test.storage.put(
-      snapshotName(cluster.id, misnamed),
+      snapshotRecordName(cluster.id, misnamed),
       appendChecksumTrailer([newHead, ciphertext, ...rest]),
     );
     expect(await captureErrorCode(() => readSummary(cluster, misnamed))).toBe('object.malformed');

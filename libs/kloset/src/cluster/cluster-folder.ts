@@ -8,7 +8,7 @@ import {
   type MarkerKind,
   type ParsedName,
   parseObjectName,
-  snapshotName,
+  snapshotRecordName,
   tableName,
 } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
@@ -113,14 +113,14 @@ export function createListingBuilder(): {
   readonly listing: () => ClusterListing;
 } {
   const chunks = new Map<string, number>();
-  const classes = new Map<string, StoredClass>();
+  const storageClassesByChunk = new Map<string, StoredClass>();
   const tables = new Map<string, number>();
   const snapshots: string[] = [];
   const notes: string[] = [];
   const configs: string[] = [];
-  const arrivals = new Map<string, Date>();
+  const recordWriteTimes = new Map<string, Date>();
   const deletionLists = new Map<string, Date>();
-  const roots = new Map<string, Date>();
+  const rootCopyWriteTimes = new Map<string, Date>();
   const markers = createEmptyMarkerIds();
   let bytes = 0;
   const addObject = (object: ObjectInfo, name: ParsedName): void => {
@@ -128,28 +128,28 @@ export function createListingBuilder(): {
     if (name.kind === 'chunk') {
       chunks.set(name.id, object.size);
       const { storageClass, modified } = object;
-      if (storageClass !== undefined) classes.set(name.id, { storageClass, modified });
+      if (storageClass !== undefined) storageClassesByChunk.set(name.id, { storageClass, modified });
     } else if (name.kind === 'table') tables.set(name.id, object.size);
     else if (name.kind === 'snapshot') {
       snapshots.push(name.id);
-      arrivals.set(name.id, object.modified);
+      recordWriteTimes.set(name.id, object.modified);
     } else if (name.kind === 'note') notes.push(name.id);
     else if (name.kind === 'config') configs.push(name.id);
     else if (name.kind === 'doomed') deletionLists.set(name.id, object.modified);
-    else if (name.kind === 'roots') roots.set(name.id, object.modified);
+    else if (name.kind === 'roots') rootCopyWriteTimes.set(name.id, object.modified);
     else if (name.kind in markers) markers[name.kind as MarkerKind].push(name.id);
   };
   const buildListing = (): ClusterListing => ({
     chunks,
-    classes,
+    classes: storageClassesByChunk,
     tables,
     snapshots: snapshots.sort(),
-    arrivals,
+    arrivals: recordWriteTimes,
     markers,
     deletionLists,
     notes: notes.sort(),
     configs: configs.sort(),
-    roots,
+    roots: rootCopyWriteTimes,
     bytes,
   });
   return { add: addObject, listing: buildListing };
@@ -176,11 +176,11 @@ export const MAX_TABLE_BYTES = 64 * 1024 * 1024;
  * Reads the unencrypted part of a record, which needs no key.
  * @throws `object.missing`, `object.rotten`, `store.newer-format`
  */
-export async function readPlainRecord(
+export async function readRecordWithoutDecrypting(
   { store, id }: Pick<Cluster, 'store' | 'id'>,
   snapshot: string,
 ): Promise<PlainRecord> {
-  const name = snapshotName(id, snapshot);
+  const name = snapshotRecordName(id, snapshot);
   return readObject(store, name, RECORD_BYTES, (bytes) => parseSnapshotRecord(bytes, name));
 }
 
@@ -192,7 +192,7 @@ export async function readSummaryAndEpoch(
   cluster: Cluster,
   snapshot: string,
 ): Promise<{ readonly summary: SnapshotSummary; readonly epoch: number }> {
-  const name = snapshotName(cluster.id, snapshot);
+  const name = snapshotRecordName(cluster.id, snapshot);
   return readObject(cluster.store, name, RECORD_BYTES, (bytes) => {
     const record = parseSnapshotRecord(bytes, name);
     return { summary: decryptRecordSummary(cluster, snapshot, record), epoch: record.epoch };
@@ -208,7 +208,7 @@ export interface SnapshotContent {
 
 /** @throws `object.missing`, and the errors of {@link decryptRecordSummary} and {@link decryptRecordMap} */
 export async function readSnapshot(cluster: Cluster, snapshot: string): Promise<SnapshotContent> {
-  const name = snapshotName(cluster.id, snapshot);
+  const name = snapshotRecordName(cluster.id, snapshot);
   return readObject(cluster.store, name, RECORD_BYTES, (bytes) => {
     const record = parseSnapshotRecord(bytes, name);
     return {
@@ -224,7 +224,7 @@ export function decryptRecordSummary(
   snapshot: string,
   record: PlainRecord,
 ): SnapshotSummary {
-  const name = snapshotName(cluster.id, snapshot);
+  const name = snapshotRecordName(cluster.id, snapshot);
   const summary = decryptSummary(cluster.ring, cluster.id, snapshot, record, name);
   if (summary.id !== snapshot) {
     throw new KlosetStoreError(
@@ -236,7 +236,7 @@ export function decryptRecordSummary(
 }
 
 export function decryptRecordMap(cluster: Cluster, snapshot: string, record: PlainRecord): SnapshotMap {
-  return decryptMap(cluster.ring, cluster.id, snapshot, record, snapshotName(cluster.id, snapshot));
+  return decryptMap(cluster.ring, cluster.id, snapshot, record, snapshotRecordName(cluster.id, snapshot));
 }
 
 const TABLE = { magic: 'KLT', kind: 'table', id: '' } as const;
@@ -251,7 +251,7 @@ export async function readTable(
   maxBytes: number = MAX_TABLE_BYTES,
 ): Promise<TableSection[]> {
   const name = tableName(cluster.id, digest);
-  const bytes = await getByDigest(cluster.store, name, digest, Math.min(maxBytes, MAX_TABLE_BYTES));
+  const bytes = await readAndVerifyDigest(cluster.store, name, digest, Math.min(maxBytes, MAX_TABLE_BYTES));
   return decryptTable(cluster, digest, bytes);
 }
 
@@ -278,7 +278,7 @@ export function readChunk(
   digest: string,
   maxBytes: number = MAX_CHUNK_OBJECT_BYTES,
 ): Promise<Buffer> {
-  return getByDigest(store, chunkName(id, digest), digest, maxBytes);
+  return readAndVerifyDigest(store, chunkName(id, digest), digest, maxBytes);
 }
 
 /** An encrypted chunk or table, ready to be stored under its digest. */
@@ -299,20 +299,20 @@ export function withDigest(parts: readonly Uint8Array[]): EncryptedObject {
  * @param name the full object name, which ends with `digest`
  * @throws KlosetStoreError `object.missing`, `object.rotten`
  */
-export async function getByDigest(
+export async function readAndVerifyDigest(
   store: Store,
   name: string,
   digest: string,
   maxBytes: number,
 ): Promise<Buffer> {
   return readObject(store, name, maxBytes, (bytes) => {
-    requireDigest(bytes, digest, name);
+    requireMatchingDigest(bytes, digest, name);
     return bytes;
   });
 }
 
 /** @throws KlosetStoreError `object.rotten` if the SHA-256 of the bytes differs from `digest` */
-export function requireDigest(
+export function requireMatchingDigest(
   bytes: Uint8Array,
   digest: string,
   name: string,

@@ -10,7 +10,7 @@ import {
   createStore,
   createOwnerRing,
 } from '../index.ts';
-import { acknowledge, readAcknowledgements } from './acknowledgements.ts';
+import { storeAcknowledgements, readAcknowledgements } from './acknowledgements.ts';
 import { readMonitoringRecord, writeMonitoringRecord } from './monitoring-records.ts';
 
 let folder: string;
@@ -39,7 +39,7 @@ describe('a monitoring record', () => {
   });
 
   it('loses no update of concurrent writers', async () => {
-    await Promise.all(['a', 'b', 'c'].map((token) => acknowledge(cluster, [token])));
+    await Promise.all(['a', 'b', 'c'].map((token) => storeAcknowledgements(cluster, [token])));
     expect((await readAcknowledgements(cluster)).sort()).toEqual(['a', 'b', 'c']);
   });
 

@@ -24,7 +24,7 @@ const KEPT_RECORDS = 3;
  * @throws StorageError
  */
 export async function readMonitoringRecord(cluster: Cluster, topic: MonitoringTopic): Promise<unknown> {
-  return readNewestRecord(cluster, await listRecordIds(cluster, topic));
+  return readNewestIntactRecord(cluster, await listRecordIds(cluster, topic));
 }
 
 /** Replaces the record of a topic without reading it, so the last writer wins. @throws StorageError */
@@ -35,7 +35,7 @@ export async function writeMonitoringRecord(
 ): Promise<void> {
   const ids = await listRecordIds(cluster, topic);
   let number = computeNextNumber(ids);
-  while (!(await createRecord(cluster, topic, number, content))) number++;
+  while (!(await createRecordIfAbsent(cluster, topic, number, content))) number++;
   await deleteOldRecords(cluster, ids);
 }
 
@@ -53,11 +53,11 @@ export async function updateMonitoringRecord(
 ): Promise<unknown> {
   const ids = await listRecordIds(cluster, topic);
   for (;;) {
-    const currentRecord = await readNewestRecord(cluster, ids);
+    const currentRecord = await readNewestIntactRecord(cluster, ids);
     const content = update(currentRecord);
     if (content === undefined) return currentRecord;
     const number = computeNextNumber(ids);
-    if (await createRecord(cluster, topic, number, content)) {
+    if (await createRecordIfAbsent(cluster, topic, number, content)) {
       await deleteOldRecords(cluster, ids);
       return content;
     }
@@ -65,7 +65,7 @@ export async function updateMonitoringRecord(
   }
 }
 
-async function readNewestRecord(cluster: Cluster, ids: readonly string[]): Promise<unknown> {
+async function readNewestIntactRecord(cluster: Cluster, ids: readonly string[]): Promise<unknown> {
   const { store, ring, id: folder } = withoutCacheOrOlderVersions(cluster);
   for (const id of ids.slice(-KEPT_RECORDS).reverse()) {
     const name = monitoringPrefix(folder) + id;
@@ -83,7 +83,7 @@ async function readNewestRecord(cluster: Cluster, ids: readonly string[]): Promi
 }
 
 /** @returns false if a record with that number exists */
-async function createRecord(
+async function createRecordIfAbsent(
   { store, ring, id: folder }: Cluster,
   topic: MonitoringTopic,
   number: number,

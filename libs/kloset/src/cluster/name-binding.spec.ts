@@ -1,5 +1,5 @@
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { snapshotName } from '../format/object-names.ts';
+import { snapshotRecordName } from '../format/object-names.ts';
 import {
   createCredentialRing,
   issueMaintenanceCredential,
@@ -131,9 +131,9 @@ describe('a cluster name that does not match its folder', () => {
     await putRecord(mine, { id: TRUE, cluster: 'mine' });
     const map = { tables: [], rowChunks: [], bucketChunks: [] };
     const forged = encryptRecord(thief.ring, thief.id, sampleSummary({ id: TRUE, cluster: 'prod' }), map, []);
-    await versioned.storage.overwrite(snapshotName(mine.id, TRUE), Buffer.concat(forged));
+    await versioned.storage.overwrite(snapshotRecordName(mine.id, TRUE), Buffer.concat(forged));
     expect(await readSummary(mine, TRUE)).toMatchObject({ cluster: 'mine' });
-    expect(recovered).toEqual([snapshotName(mine.id, TRUE)]);
+    expect(recovered).toEqual([snapshotRecordName(mine.id, TRUE)]);
     await versioned.remove();
   });
 });

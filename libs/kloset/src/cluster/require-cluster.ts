@@ -13,7 +13,11 @@ const MAX_NAMES = 12;
  *
  * @throws KlosetStoreError `store.no-such-cluster`, `key.wrong-cluster`
  */
-export async function requireCluster(store: Store, ring: KeyRing, name: string | undefined): Promise<void> {
+export async function requireKnownClusterName(
+  store: Store,
+  ring: KeyRing,
+  name: string | undefined,
+): Promise<void> {
   if (name === undefined) return;
   const clusterId = ring.clusterIdOf(await resolveClusterName(store, ring, name));
   const ids = await listClusterIds(store);
@@ -28,12 +32,12 @@ export async function noSuchClusterError(
   return new KlosetStoreError(
     'store.no-such-cluster',
     `there is no cluster ${JSON.stringify(name)} in the store ${store.storage.url}`,
-    { advice: await suggestClusters(store, ring, name) },
+    { advice: await buildUnknownClusterAdvice(store, ring, name) },
   );
 }
 
 /** Returns advice for a mistyped cluster name: the closest match, and the clusters in the store. */
-export async function suggestClusters(store: Store, ring: KeyRing, name: string): Promise<string> {
+export async function buildUnknownClusterAdvice(store: Store, ring: KeyRing, name: string): Promise<string> {
   const names = (await listClusters(store, ring)).map((each) => each.name);
   if (names.length === 0) return 'The store has no backups yet.';
   const suggestion = suggestClosestName(name, names);

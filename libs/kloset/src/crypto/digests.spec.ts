@@ -1,7 +1,7 @@
 import { createHash, hkdfSync, randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import {
-  verifyChecksumTrailer,
+  verifyAndStripChecksumTrailer,
   ROW_HASH_BYTES,
   createRowHasher,
   TRAILER_BYTES,
@@ -77,7 +77,7 @@ describe('an object with a trailer', () => {
       fc.property(fc.array(fc.uint8Array({ maxLength: 100 }), { maxLength: 5 }), (parts) => {
         const object = Buffer.concat(appendChecksumTrailer(parts));
         expect(object).toHaveLength(Buffer.concat(parts).length + TRAILER_BYTES);
-        expect(Buffer.from(verifyChecksumTrailer(object, 'an object'))).toEqual(Buffer.concat(parts));
+        expect(Buffer.from(verifyAndStripChecksumTrailer(object, 'an object'))).toEqual(Buffer.concat(parts));
       }),
     );
   });
@@ -87,14 +87,14 @@ describe('an object with a trailer', () => {
     for (let bit = 0; bit < object.length * 8; bit += 1) {
       const altered = Buffer.from(object);
       altered[bit >> 3]! ^= 1 << (bit & 7);
-      expect(await captureErrorCode(() => verifyChecksumTrailer(altered, 'x'))).toBe('object.rotten');
+      expect(await captureErrorCode(() => verifyAndStripChecksumTrailer(altered, 'x'))).toBe('object.rotten');
     }
     for (let length = 0; length < object.length; length += 1) {
-      expect(await captureErrorCode(() => verifyChecksumTrailer(object.subarray(0, length), 'x'))).toBe(
-        'object.rotten',
-      );
+      expect(
+        await captureErrorCode(() => verifyAndStripChecksumTrailer(object.subarray(0, length), 'x')),
+      ).toBe('object.rotten');
     }
-    expect(() => verifyChecksumTrailer(Buffer.concat([object, Buffer.of(0)]), 'snapshots/1')).toThrow(
+    expect(() => verifyAndStripChecksumTrailer(Buffer.concat([object, Buffer.of(0)]), 'snapshots/1')).toThrow(
       /snapshots\/1/,
     );
   });

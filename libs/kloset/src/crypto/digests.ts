@@ -40,7 +40,7 @@ export function appendChecksumTrailer(parts: readonly Uint8Array[]): Uint8Array[
  * @returns the object without its trailer, as a view
  * @throws `object.rotten`
  */
-export function verifyChecksumTrailer(bytes: Uint8Array, name: string): Uint8Array {
+export function verifyAndStripChecksumTrailer(bytes: Uint8Array, name: string): Uint8Array {
   if (bytes.length < TRAILER_BYTES) throw corruptError(name, `it has only ${bytes.length} bytes`);
   const body = bytes.subarray(0, bytes.length - TRAILER_BYTES);
   if (!hash('sha256', body, 'buffer').equals(bytes.subarray(body.length))) {

@@ -40,7 +40,7 @@ export function createHpkeExporter(
 }
 
 /** Derives the key and nonce of the first message (RFC 9180, section 5.2) from the KEM's shared secret. */
-export function hpkeFirstMessage(
+export function deriveHpkeKeyAndNonce(
   suite: HpkeSuite,
   sharedSecret: Uint8Array,
   info: Uint8Array,

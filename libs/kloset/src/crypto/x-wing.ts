@@ -51,7 +51,7 @@ export function generateXWingSeed(): Uint8Array {
 
 /** @throws RangeError for a wrong length, and OpenSSL's error for an invalid ML-KEM key. */
 export function parseXWingPublicKey(publicKey: Uint8Array): XWingPublicKey {
-  requireMlKem();
+  requireMlKemSupport();
   requireLength('an X-Wing public key', publicKey, X_WING.publicKeyBytes);
   const x25519Bytes = publicKey.slice(ML_KEM_PUBLIC_BYTES);
   return {
@@ -63,7 +63,7 @@ export function parseXWingPublicKey(publicKey: Uint8Array): XWingPublicKey {
 
 /** @throws RangeError for a wrong length. */
 export function expandXWingSeed(seed: Uint8Array): XWingPrivateKey {
-  requireMlKem();
+  requireMlKemSupport();
   requireLength('an X-Wing private key', seed, X_WING.privateKeyBytes);
   const expandedSeed = crypto
     .createHash('shake256', { outputLength: ML_KEM_SEED_BYTES + 32 })
@@ -147,7 +147,7 @@ function requireLength(description: string, bytes: Uint8Array, length: number): 
 let hasMlKem = false;
 
 /** @throws `key.needs-newer-node` */
-function requireMlKem(): void {
+function requireMlKemSupport(): void {
   if (hasMlKem) return;
   try {
     crypto.encapsulate(crypto.generateKeyPairSync('ml-kem-768').publicKey);

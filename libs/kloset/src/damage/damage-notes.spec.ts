@@ -1,11 +1,11 @@
 import { StorageError } from '@etcd-kloset/storage';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { noteName } from '../format/object-names.ts';
+import { damageNoteName } from '../format/object-names.ts';
 import { encryptObject } from '../objects/metadata-object.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { clusterByName, listClusterObjects, type Cluster } from '../cluster/cluster-folder.ts';
-import { readDamagedDigests, putDamageNote, readNote } from './damage-notes.ts';
+import { readDamagedDigests, putDamageNote, readDamageNote } from './damage-notes.ts';
 
 let test: TestStore;
 let cluster: Cluster;
@@ -24,7 +24,7 @@ async function putPlain(plain: string): Promise<string> {
   const parts = encryptObject(test.ring, cluster.id, { magic: 'KLN', kind: 'note', id }, [
     Buffer.from(plain),
   ]);
-  await test.storage.put(noteName(cluster.id, id), parts);
+  await test.storage.put(damageNoteName(cluster.id, id), parts);
   return id;
 }
 
@@ -32,7 +32,7 @@ describe('damage notes', () => {
   it('are read back as written', async () => {
     const id = await putDamageNote(cluster, { type: 'damaged', objects: [digest('a')] }, now);
     expect(id).toMatch(/^20261124t193145123z-/);
-    expect(await readNote(cluster, id)).toEqual({
+    expect(await readDamageNote(cluster, id)).toEqual({
       format: 1,
       type: 'damaged',
       time: now.toISOString(),
@@ -45,7 +45,9 @@ describe('damage notes', () => {
     const one = await putDamageNote(cluster, { type: 'damaged', objects: [digest('a'), digest('b')] }, now);
     const other = await putDamageNote(cluster, { type: 'damaged', objects: [digest('b'), digest('c')] }, now);
     const corruptionNote = await putDamageNote(cluster, { type: 'damaged', objects: [digest('d')] }, now);
-    await damageObject(test.folder, noteName(cluster.id, corruptionNote), (bytes) => flipBit(bytes, 30));
+    await damageObject(test.folder, damageNoteName(cluster.id, corruptionNote), (bytes) =>
+      flipBit(bytes, 30),
+    );
     const unreadable: unknown[] = [];
     const damaged = await readDamagedDigests(cluster, [one, other, corruptionNote], (note, error) => {
       unreadable.push([note, (error as { code: string }).code]);
@@ -64,8 +66,11 @@ describe('damage notes', () => {
   it('cannot be decrypted under another name', async () => {
     const id = await putDamageNote(cluster, { type: 'damaged', objects: [] }, now);
     const renamed = id.replace(/.$/, (last) => (last === '0' ? '1' : '0'));
-    await test.storage.put(noteName(cluster.id, renamed), await test.storage.get(noteName(cluster.id, id)));
-    expect(await captureErrorCode(() => readNote(cluster, renamed))).toBe('seal.does-not-open');
+    await test.storage.put(
+      damageNoteName(cluster.id, renamed),
+      await test.storage.get(damageNoteName(cluster.id, id)),
+    );
+    expect(await captureErrorCode(() => readDamageNote(cluster, renamed))).toBe('seal.does-not-open');
   });
 
   it.each([
@@ -77,11 +82,11 @@ describe('damage notes', () => {
     ['of a later format', '{"format":2,"type":"damaged","time":"x","objects":[]}', 'store.newer-format'],
   ])('that are %s fail with the matching error code', async (_, plain, code) => {
     const id = await putPlain(plain);
-    expect(await captureErrorCode(() => readNote(cluster, id))).toBe(code);
+    expect(await captureErrorCode(() => readDamageNote(cluster, id))).toBe(code);
   });
 
   it('that do not exist are reported as missing', async () => {
-    expect(await captureErrorCode(() => readNote(cluster, '20261124t193145123z-00000000'))).toBe(
+    expect(await captureErrorCode(() => readDamageNote(cluster, '20261124t193145123z-00000000'))).toBe(
       'object.missing',
     );
   });

@@ -1,7 +1,7 @@
 import { isStorageError } from '@etcd-kloset/storage';
 import * as z from 'zod';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { newTimestampedId, noteName } from '../format/object-names.ts';
+import { newTimestampedId, damageNoteName } from '../format/object-names.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { decryptObject, encryptObject } from '../objects/metadata-object.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
@@ -35,15 +35,15 @@ export async function putDamageNote(
   const plaintext = new TextEncoder().encode(JSON.stringify({ format: 1, time: now.toISOString(), ...note }));
   await putObject(
     cluster.store,
-    noteName(cluster.id, id),
+    damageNoteName(cluster.id, id),
     encryptObject(cluster.ring, cluster.id, { magic: 'KLN', kind: 'note', id }, [plaintext]),
   );
   return id;
 }
 
-export async function readNote(cluster: Cluster, id: string): Promise<Note> {
-  return readObject(cluster.store, noteName(cluster.id, id), MAX_NOTE_BYTES, (bytes) =>
-    decryptNote(cluster, id, bytes),
+export async function readDamageNote(cluster: Cluster, id: string): Promise<Note> {
+  return readObject(cluster.store, damageNoteName(cluster.id, id), MAX_NOTE_BYTES, (bytes) =>
+    decryptDamageNote(cluster, id, bytes),
   );
 }
 
@@ -51,8 +51,8 @@ export async function readNote(cluster: Cluster, id: string): Promise<Note> {
  * @throws `object.rotten`, `object.malformed`, `store.newer-format` (also for an unknown note type),
  * `seal.does-not-open`, `key.epoch`
  */
-export function decryptNote(cluster: Cluster, id: string, bytes: Uint8Array): Note {
-  const name = noteName(cluster.id, id);
+export function decryptDamageNote(cluster: Cluster, id: string, bytes: Uint8Array): Note {
+  const name = damageNoteName(cluster.id, id);
   const plaintext = decryptObject(cluster.ring, cluster.id, { magic: 'KLN', kind: 'note', id }, bytes, name);
   const { format, type } = parseJsonWithSchema(kindSchema, plaintext, name, NOT_A_NOTE);
   if (format > 1 || type !== 'damaged') {
@@ -71,13 +71,13 @@ export function decryptNote(cluster: Cluster, id: string, bytes: Uint8Array): No
 /** Digests of all objects that were found damaged. A note that is itself damaged is passed to `onUnreadable`. */
 export async function readDamagedDigests(
   cluster: Cluster,
-  notes: readonly string[],
+  noteIds: readonly string[],
   onUnreadable: (note: string, error: unknown) => void,
 ): Promise<Set<string>> {
   const damagedDigests = new Set<string>();
-  for (const id of notes) {
+  for (const id of noteIds) {
     try {
-      for (const digest of (await readNote(cluster, id)).objects) damagedDigests.add(digest);
+      for (const digest of (await readDamageNote(cluster, id)).objects) damagedDigests.add(digest);
     } catch (error) {
       if (!isObjectError(error)) throw error;
       onUnreadable(id, error);
@@ -90,23 +90,23 @@ export async function readDamagedDigests(
  * Removes the objects that are no longer damaged from the notes, so that backups stop storing their rows
  * again.
  *
- * @param notes the ids of the existing notes
+ * @param noteIds the ids of the existing notes
  */
 export async function removeRepairedFromDamageNotes(
   cluster: Cluster,
-  notes: readonly string[],
+  noteIds: readonly string[],
   isDamaged: (digest: string) => boolean,
   now: Date,
 ): Promise<void> {
-  for (const id of notes) {
+  for (const id of noteIds) {
     try {
-      const { objects } = await readNote(cluster, id);
+      const { objects } = await readDamageNote(cluster, id);
       const stillDamaged = objects.filter(isDamaged);
       if (stillDamaged.length === objects.length) continue;
       if (stillDamaged.length > 0)
         await putDamageNote(cluster, { type: 'damaged', objects: stillDamaged }, now);
-      await cluster.store.storage.delete(noteName(cluster.id, id));
-      await cluster.store.cache?.forget(noteName(cluster.id, id));
+      await cluster.store.storage.delete(damageNoteName(cluster.id, id));
+      await cluster.store.cache?.forget(damageNoteName(cluster.id, id));
     } catch (error) {
       // An outdated note only makes the next backup store some data again.
       if (!isObjectError(error) && !isStorageError(error)) throw error;

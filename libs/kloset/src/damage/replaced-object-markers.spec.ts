@@ -13,11 +13,11 @@ import { prune } from '../prune/prune.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putIncompleteMarker } from './snapshot-losses.ts';
-import { findSnapshot, listSnapshots, resolveSnapshot } from '../snapshots/snapshots.ts';
+import { findSnapshot, listSnapshots, readSnapshotWithRepairs } from '../snapshots/snapshots.ts';
 import {
-  putReplacement,
+  putReplacementMarker,
   readUnverifiedReplacements,
-  readReplacements,
+  readActiveReplacements,
   type Replacement,
 } from './replaced-object-markers.ts';
 
@@ -38,7 +38,7 @@ beforeEach(async () => {
   });
   ({ cluster } = parts);
   [original, other] = parts.map.rowChunks as [RowChunk, RowChunk];
-  await putReplacement(cluster, original.digest, partialReplacement(), now);
+  await putReplacementMarker(cluster, original.digest, partialReplacement(), now);
 });
 afterEach(() => test.remove());
 
@@ -60,11 +60,12 @@ const name = (): string => chunkName(cluster.id, original.digest);
 const activeReplacements = async (of: Cluster = cluster): Promise<readonly string[]> => {
   const { markers } = await listClusterObjects(of);
   const plain = await readUnverifiedReplacements(of);
-  const found = await readReplacements(of, markers.replaced, { needs: parts.needs });
+  const found = await readActiveReplacements(of, markers.replaced, { needs: parts.needs });
   expect([...plain.keys()]).toEqual([...found.keys()]);
   return [...found.keys()];
 };
-const read = async () => resolveSnapshot(await findSnapshot(test.store, test.ring, parts.summary.id), true);
+const read = async () =>
+  readSnapshotWithRepairs(await findSnapshot(test.store, test.ring, parts.summary.id), true);
 
 describe('a replacement object', () => {
   it('is ignored while the original is intact', async () => {
@@ -84,7 +85,7 @@ describe('a replacement object', () => {
     expect(await activeReplacements()).toEqual([original.digest]);
     expect((await read()).loss).toMatchObject({ rows: 12, ofRows: 40 });
     const found = await findSnapshot(test.store, test.ring, parts.summary.id);
-    expect(await captureErrorCode(() => resolveSnapshot(found))).toBe('snapshot.incomplete');
+    expect(await captureErrorCode(() => readSnapshotWithRepairs(found))).toBe('snapshot.incomplete');
     await undoDamage();
     expect(await activeReplacements()).toEqual([]);
     expect((await read()).loss).toBeUndefined();
@@ -92,7 +93,7 @@ describe('a replacement object', () => {
 
   it('does not stop a prune if it is missing and unneeded, and the prune removes its marker', async () => {
     const table = { digest: 'ab'.repeat(32), size: 9 };
-    await putReplacement(cluster, original.digest, { ...partialReplacement(), table }, now);
+    await putReplacementMarker(cluster, original.digest, { ...partialReplacement(), table }, now);
     const { clusters } = await prune(test.store, test.ring);
     expect(clusters.map(({ stopped }) => stopped)).toEqual([undefined]);
     expect((await listClusterObjects(cluster)).markers.replaced).toEqual([]);
@@ -100,7 +101,7 @@ describe('a replacement object', () => {
 
   it('is ignored if it is a table that claims to replace a chunk', async () => {
     const { digest, size } = parts.map.tables[0]!;
-    await putReplacement(
+    await putReplacementMarker(
       cluster,
       original.digest,
       { kind: 'table', table: { digest: 'ab'.repeat(32), size } },
@@ -120,7 +121,7 @@ describe('a replacement object', () => {
     };
     const cold = { ...cluster, store: { ...test.store, storage } };
     expect(await activeReplacements(cold)).toEqual([]);
-    const spared = await readReplacements(cold, [original.digest], { orFrozen: true });
+    const spared = await readActiveReplacements(cold, [original.digest], { orFrozen: true });
     expect([...spared.keys()]).toEqual([original.digest]);
   });
 
@@ -131,7 +132,7 @@ describe('a replacement object', () => {
     const counts = async (hoursLater: number): Promise<number> => {
       const written = new Date(Date.UTC(2025, 10, 24, 10 + hoursLater));
       await utimes(file, written, written);
-      return (await readReplacements({ ...cluster, ring }, [original.digest])).size;
+      return (await readActiveReplacements({ ...cluster, ring }, [original.digest])).size;
     };
     expect([await counts(-2), await counts(48)]).toEqual([1, 0]);
   });
@@ -144,11 +145,11 @@ describe('a replacement object', () => {
     };
     const here = { ...cluster, store: { ...test.store, storage } };
     const { markers } = await listClusterObjects(cluster);
-    await readReplacements(here, markers.replaced, { needs: parts.needs.slice(1) });
-    await readReplacements(here, [], { needs: parts.needs });
+    await readActiveReplacements(here, markers.replaced, { needs: parts.needs.slice(1) });
+    await readActiveReplacements(here, [], { needs: parts.needs });
     expect(asked).toEqual([]);
     for (let time = 0; time < 2; time++)
-      await readReplacements(here, markers.replaced, { needs: parts.needs });
+      await readActiveReplacements(here, markers.replaced, { needs: parts.needs });
     expect(asked.filter((object) => object === name())).toHaveLength(1);
   });
 });

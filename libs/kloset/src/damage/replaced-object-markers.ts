@@ -6,17 +6,17 @@ import { type NeededObject, type RowChunk, type SnapshotMap } from '../format/sn
 import {
   type Cluster,
   MAX_CHUNK_OBJECT_BYTES,
-  requireDigest,
+  requireMatchingDigest,
   withoutCacheOrOlderVersions,
 } from '../cluster/cluster-folder.ts';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
-import { getObject, readObject, type SizeRange } from '../store/read-object.ts';
+import { readUnverifiedObject, readObject, type SizeRange } from '../store/read-object.ts';
 import {
   type Marker,
   MAX_MARKER_BYTES,
   parseUnverifiedMarker,
   putMarker,
-  readMarkers,
+  readValidMarkers,
   replaceMarker,
 } from '../markers/markers.ts';
 
@@ -62,7 +62,7 @@ export type Replacements = ReadonlyMap<string, Replacement>;
  * Writes or replaces the `replaced` marker of a lost object.
  * @throws `key.needs-keeper`; StorageError
  */
-export async function putReplacement(
+export async function putReplacementMarker(
   cluster: Cluster,
   lostDigest: string,
   replacement: Replacement | typeof NO_REPLACEMENT,
@@ -73,16 +73,15 @@ export async function putReplacement(
 
 /**
  * Records that a lost object has no replacement. The `copy` command needs this marker when it runs without a key,
- * because a corrupt object can look
- * intact in a listing.
+ * because a corrupt object can look intact in a listing.
  *
  * @throws `key.needs-keeper`; StorageError
  */
 export async function recordNoReplacement(cluster: Cluster, lostDigest: string, now: Date): Promise<void> {
   if ((await putMarker(cluster, 'replaced', lostDigest, NO_REPLACEMENT, now)) === 'created') return;
   // The existing marker names a replacement, which is now lost too.
-  if ((await readReplacements(cluster, [lostDigest])).has(lostDigest))
-    await putReplacement(cluster, lostDigest, NO_REPLACEMENT, now);
+  if ((await readActiveReplacements(cluster, [lostDigest])).has(lostDigest))
+    await putReplacementMarker(cluster, lostDigest, NO_REPLACEMENT, now);
 }
 
 /** Returns undefined if the marker records no replacement, or has a form that only a newer version knows. */
@@ -103,35 +102,35 @@ interface ReplacementOptions {
  * @param replaced the marked digests from a listing. Results are cached for as long as the same array is
  * passed
  */
-export async function readReplacements(
+export async function readActiveReplacements(
   cluster: Cluster,
   replaced: readonly string[],
   options: ReplacementOptions = {},
 ): Promise<Replacements> {
   const loadMarker = async (digest: string): Promise<Marker | undefined> =>
-    (await readMarkers(cluster, 'replaced', [digest])).get(digest);
+    (await readValidMarkers(cluster, 'replaced', [digest])).get(digest);
   return findActiveReplacements(cluster, replaced, loadMarker, options);
 }
 
 /**
- * Like {@link readReplacements}, but without a key, so the markers' signatures are not verified.
+ * Like {@link readActiveReplacements}, but without a key, so the markers' signatures are not verified.
  *
  * @param options.replaced the marked digests. Default: list them
  */
 export async function readUnverifiedReplacements(
-  place: Pick<Cluster, 'store' | 'id'>,
+  cluster: Pick<Cluster, 'store' | 'id'>,
   signal?: AbortSignal,
   options: ReplacementOptions & { readonly replaced?: readonly string[] | undefined } = {},
 ): Promise<Replacements> {
-  const { store, id } = place;
+  const { store, id } = cluster;
   const loadMarker = async (digest: string): Promise<Marker | undefined> => {
     const name = markerName(id, 'replaced', digest);
-    const pendingRead = getObject(store, name, MAX_MARKER_BYTES, signal);
+    const pendingRead = readUnverifiedObject(store, name, MAX_MARKER_BYTES, signal);
     return ignoreObjectError(pendingRead.then((bytes) => parseUnverifiedMarker(bytes, name)));
   };
   return findActiveReplacements(
-    place,
-    options.replaced ?? (await listReplacementMarkerIds(place, signal)),
+    cluster,
+    options.replaced ?? (await listReplacementMarkerIds(cluster, signal)),
     loadMarker,
     options,
   );
@@ -149,7 +148,7 @@ async function listReplacementMarkerIds(
 }
 
 async function findActiveReplacements(
-  place: Pick<Cluster, 'store' | 'id'>,
+  cluster: Pick<Cluster, 'store' | 'id'>,
   replaced: readonly string[],
   loadMarker: (digest: string) => Promise<Marker | undefined>,
   { needs, orFrozen = false }: ReplacementOptions,
@@ -165,8 +164,9 @@ async function findActiveReplacements(
       const marker = await cachePerListing(replaced, `mark ${digest}`, () => loadMarker(digest));
       const replacement = marker && parseReplacement(marker);
       if (replacement === undefined) return [];
-      const isGone = (await isLostCached(place, replaced, { kind: replacement.kind, digest })) ?? orFrozen;
-      if (!isGone) return [];
+      const isOriginalLost =
+        (await isMissingOrCorruptCached(cluster, replaced, { kind: replacement.kind, digest })) ?? orFrozen;
+      if (!isOriginalLost) return [];
       activeReplacements.set(digest, replacement);
       return listReplacementObjects(replacement).map((each) => each.digest);
     });
@@ -181,39 +181,41 @@ const READ_CONCURRENCY = 8;
  * Returns those of `chunks` that are still lost. A chunk in cold storage cannot be verified and counts as
  * lost.
  *
- * @param replaced as for {@link readReplacements}
+ * @param replaced as for {@link readActiveReplacements}
  */
 export async function findStillLostChunks(
-  place: Pick<Cluster, 'store' | 'id'>,
+  cluster: Pick<Cluster, 'store' | 'id'>,
   replaced: readonly string[],
   chunks: readonly string[],
 ): Promise<ReadonlySet<string>> {
-  const lostFlags = await mapConcurrently(chunks, READ_CONCURRENCY, async (digest) =>
-    (await isLostCached(place, replaced, { kind: 'chunk', digest })) === false ? [] : [digest],
+  const lostDigestLists = await mapConcurrently(chunks, READ_CONCURRENCY, async (digest) =>
+    (await isMissingOrCorruptCached(cluster, replaced, { kind: 'chunk', digest })) === false ? [] : [digest],
   );
-  return new Set(lostFlags.flat());
+  return new Set(lostDigestLists.flat());
 }
 
 /** Returns the marked objects that are intact again, whose markers are therefore obsolete. */
 export async function findRestoredOriginals(
-  place: Pick<Cluster, 'store' | 'id'>,
+  cluster: Pick<Cluster, 'store' | 'id'>,
   replaced: readonly string[],
 ): Promise<ReadonlySet<string>> {
-  const markerResults = await mapConcurrently(replaced, READ_CONCURRENCY, async (digest) => {
-    const lostChecks = [await isLostCached(place, replaced, { kind: 'chunk', digest })];
+  const intactDigestLists = await mapConcurrently(replaced, READ_CONCURRENCY, async (digest) => {
+    const lostChecks = [await isMissingOrCorruptCached(cluster, replaced, { kind: 'chunk', digest })];
     if (lostChecks[0] === true)
-      lostChecks.push(await isLostCached(place, replaced, { kind: 'table', digest }));
+      lostChecks.push(await isMissingOrCorruptCached(cluster, replaced, { kind: 'table', digest }));
     return lostChecks.includes(false) ? [digest] : [];
   });
-  return new Set(markerResults.flat());
+  return new Set(intactDigestLists.flat());
 }
 
-function isLostCached(
-  place: Pick<Cluster, 'store' | 'id'>,
+function isMissingOrCorruptCached(
+  cluster: Pick<Cluster, 'store' | 'id'>,
   replaced: readonly string[],
   object: Pick<NeededObject, 'kind' | 'digest'>,
 ): Promise<boolean | undefined> {
-  return cachePerListing(replaced, `${object.kind} ${object.digest}`, () => isLost(place, object));
+  return cachePerListing(replaced, `${object.kind} ${object.digest}`, () =>
+    isMissingOrCorrupt(cluster, object),
+  );
 }
 
 /** Caches reads per listing, because many snapshots need the same objects. */
@@ -240,19 +242,19 @@ const OBJECT_BYTES: SizeRange = { usual: 16 * 1024 * 1024, most: MAX_CHUNK_OBJEC
  *
  * @returns undefined if the object is in cold storage and cannot be verified
  */
-export async function isLost(
-  place: Pick<Cluster, 'store' | 'id'>,
+export async function isMissingOrCorrupt(
+  cluster: Pick<Cluster, 'store' | 'id'>,
   { kind, digest }: Pick<NeededObject, 'kind' | 'digest'>,
   signal?: AbortSignal,
 ): Promise<boolean | undefined> {
-  const name = (kind === 'chunk' ? chunkName : tableName)(place.id, digest);
+  const name = (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest);
   try {
     await readObject(
-      withoutCacheOrOlderVersions(place).store,
+      withoutCacheOrOlderVersions(cluster).store,
       name,
       OBJECT_BYTES,
       (bytes) => {
-        requireDigest(bytes, digest, name);
+        requireMatchingDigest(bytes, digest, name);
       },
       signal,
     );
@@ -286,13 +288,13 @@ export function findReplacement(
 }
 
 /** Substitutes replacement objects into a record's list of needed objects. */
-export function applyReplacementsToNeeds(
+export function applyReplacementsToNeededObjects(
   neededObjects: readonly NeededObject[],
   replacements: Replacements,
 ): ResolvedNeeds {
   if (replacements.size === 0) return { needs: neededObjects, replaced: [] };
   const neededByDigest = new Map<string, NeededObject>();
-  const effectiveNeeds = new Map<string, NeededObject>();
+  const replacedByDigest = new Map<string, NeededObject>();
   const addNeededObject = (neededObject: NeededObject): void => {
     const replacement = findReplacement(replacements, neededObject.kind, neededObject.digest);
     if (replacement === undefined) {
@@ -300,50 +302,55 @@ export function applyReplacementsToNeeds(
       return;
     }
     // A replacement can itself be replaced. This check stops a cycle of markers.
-    if (effectiveNeeds.has(neededObject.digest)) return;
-    effectiveNeeds.set(neededObject.digest, neededObject);
+    if (replacedByDigest.has(neededObject.digest)) return;
+    replacedByDigest.set(neededObject.digest, neededObject);
     listReplacementObjects(replacement).forEach(addNeededObject);
   };
   neededObjects.forEach(addNeededObject);
-  return { needs: [...neededByDigest.values()], replaced: [...effectiveNeeds.values()] };
+  return { needs: [...neededByDigest.values()], replaced: [...replacedByDigest.values()] };
 }
 
 /** Substitutes replacement objects into a snapshot's map. A rebuilt chunk may lack rows; see `Loss`. */
 export function applyReplacementsToMap(map: SnapshotMap, replacements: Replacements): SnapshotMap {
   if (replacements.size === 0) return map;
-  const sizes = new Map(map.tables.map(({ digest, size }) => [digest, size]));
+  const tableSizesByDigest = new Map(map.tables.map(({ digest, size }) => [digest, size]));
   const rowChunks = map.rowChunks.flatMap((chunk) =>
-    applyReplacementsToChunk(chunk, replacements, sizes, replacements.size),
+    applyReplacementsToChunk(chunk, replacements, tableSizesByDigest, replacements.size),
   );
   const usedTables = new Set(rowChunks.map(({ table }) => table));
   return {
     ...map,
     rowChunks,
-    tables: [...usedTables].map((digest) => ({ digest, size: sizes.get(digest)! })),
+    tables: [...usedTables].map((digest) => ({ digest, size: tableSizesByDigest.get(digest)! })),
   };
 }
 
-/** @param sizes table sizes by digest. The sizes of replacement tables are added to it */
+/** @param tableSizesByDigest table sizes by digest. The sizes of replacement tables are added to it */
 function applyReplacementsToChunk(
   chunk: RowChunk,
   replacements: Replacements,
-  sizes: Map<string, number>,
-  steps: number,
+  tableSizesByDigest: Map<string, number>,
+  remainingDepth: number,
 ): RowChunk[] {
   const replacement =
-    steps === 0
+    remainingDepth === 0
       ? undefined
       : (findReplacement(replacements, 'chunk', chunk.digest) ??
         findReplacement(replacements, 'table', chunk.table));
   if (replacement === undefined) return [chunk];
   const { table } = replacement;
-  sizes.set(table.digest, table.size);
+  tableSizesByDigest.set(table.digest, table.size);
   if (replacement.kind === 'table') {
-    return applyReplacementsToChunk({ ...chunk, table: table.digest }, replacements, sizes, steps - 1);
+    return applyReplacementsToChunk(
+      { ...chunk, table: table.digest },
+      replacements,
+      tableSizesByDigest,
+      remainingDepth - 1,
+    );
   }
   const { rows, plainBytes, firstMain, firstSub, held } = replacement;
   const liveMap =
-    held === undefined ? chunk.live : translateLiveMap(chunk, Buffer.from(held, 'base64'), rows);
+    held === undefined ? chunk.live : remapLiveRowsToReplacement(chunk, Buffer.from(held, 'base64'), rows);
   if (liveMap?.every((byte) => byte === 0) === true) return [];
   const replacementChunk = {
     digest: replacement.chunk.digest,
@@ -356,11 +363,11 @@ function applyReplacementsToChunk(
     firstSub,
     live: liveMap,
   };
-  return applyReplacementsToChunk(replacementChunk, replacements, sizes, steps - 1);
+  return applyReplacementsToChunk(replacementChunk, replacements, tableSizesByDigest, remainingDepth - 1);
 }
 
 /** Translates a lost chunk's live map to the rows that its replacement contains. */
-function translateLiveMap(
+function remapLiveRowsToReplacement(
   { live, rows }: RowChunk,
   survivingRowMap: Uint8Array,
   survivingCount: number,

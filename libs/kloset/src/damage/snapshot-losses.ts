@@ -4,7 +4,7 @@ import { createSectionDecrypter, encryptSections } from '../objects/chunk-object
 import { countLiveRows, type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
-import { compressWithSize, decompressWithSize } from '../objects/metadata-object.ts';
+import { compressWithSizePrefix, decompressWithSizePrefix } from '../objects/metadata-object.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { joinWithAnd, ignoreObjectError } from '../errors.ts';
@@ -45,14 +45,14 @@ const MAX_NAME_BYTES = 256 * 1024;
 const MAX_OBJECTS = 8000;
 
 /** Returns undefined if the marker does not have the expected fields. */
-export function parseLoss(marker: Marker): Loss | undefined {
+export function parseIncompleteMarker(marker: Marker): Loss | undefined {
   return schema.safeParse(marker).data;
 }
 
 /** @returns undefined if the snapshot has no readable `incomplete` marker */
-export async function readLoss(cluster: Cluster, snapshot: string): Promise<Loss | undefined> {
+export async function readIncompleteMarker(cluster: Cluster, snapshot: string): Promise<Loss | undefined> {
   const marker = await ignoreObjectError(readMarker(cluster, 'incomplete', snapshot));
-  return marker && parseLoss(marker);
+  return marker && parseIncompleteMarker(marker);
 }
 
 /**
@@ -108,14 +108,14 @@ export function measureLoss(
     ...map.bucketChunks.map(({ digest }) => digest),
     ...attachments.flatMap(({ chunks }) => chunks),
   ].filter((digest) => lostChunks.has(digest));
-  const files = attachments.filter(({ chunks }) => chunks.some((digest) => lostChunks.has(digest)));
+  const lostAttachments = attachments.filter(({ chunks }) => chunks.some((digest) => lostChunks.has(digest)));
   if (objects.length === 0 && remainingRows === rows.total) return undefined;
   return {
     objects: [...new Set(objects)].sort(),
     rows: rows.total - remainingRows,
     ofRows: rows.total,
     buckets: map.bucketChunks.some(({ digest }) => lostChunks.has(digest)),
-    files: files.map(({ name }) => name),
+    files: lostAttachments.map(({ name }) => name),
   };
 }
 
@@ -138,11 +138,15 @@ export function describeLoss({
  * Decrypts the names of lost etcd keys that the marker recorded.
  * @throws `key.needs-owner`, `seal.does-not-open`
  */
-export function decryptLostKeys({ ring, id }: Cluster, snapshot: string, { names }: Loss): Uint8Array[] {
+export function decryptLostEtcdKeyNames(
+  { ring, id }: Cluster,
+  snapshot: string,
+  { names }: Loss,
+): Uint8Array[] {
   if (names === undefined) return [];
   const { epoch } = names;
   const context = buildLostKeysContext(ring.store, id, snapshot, epoch);
-  const opener = createSectionDecrypter(
+  const decrypter = createSectionDecrypter(
     ring.dataPrivateKey(epoch),
     Buffer.from(names.key, 'base64'),
     context,
@@ -150,7 +154,7 @@ export function decryptLostKeys({ ring, id }: Cluster, snapshot: string, { names
   );
   const description = `the list of lost keys of snapshot ${snapshot}`;
   const reader = new ByteReader(
-    decompressWithSize(opener.open(0, Buffer.from(names.sealed, 'base64')), description),
+    decompressWithSizePrefix(decrypter.open(0, Buffer.from(names.sealed, 'base64')), description),
     description,
   );
   return Array.from({ length: reader.itemCount(1) }, () => reader.lengthPrefixed());
@@ -169,7 +173,7 @@ function encryptKeyNames(
   const { enc: encapsulatedKey, ciphertexts } = encryptSections(
     ring.dataPublicKey(epoch),
     buildLostKeysContext(ring.store, id, snapshot, epoch),
-    [{ plain: compressWithSize([writer.finish()]) }],
+    [{ plain: compressWithSizePrefix([writer.finish()]) }],
   );
   return {
     epoch,

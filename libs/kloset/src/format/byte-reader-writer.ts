@@ -72,10 +72,11 @@ export class ByteReader {
     return value;
   }
 
-  /** Reads a count of items that take at least `unit` bytes each, and rejects it if they cannot fit. */
-  itemCount(unit: number): number {
+  /** Reads a count of items that take at least `minBytesPerEntry` bytes each, and rejects it if they cannot fit. */
+  itemCount(minBytesPerEntry: number): number {
     const value = this.varint();
-    if (value * unit > this.remaining) throw this.malformedError('a count exceeds the remaining data');
+    if (value * minBytesPerEntry > this.remaining)
+      throw this.malformedError('a count exceeds the remaining data');
     return value;
   }
 

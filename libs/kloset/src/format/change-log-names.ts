@@ -24,7 +24,7 @@ export interface Batch {
   readonly number: number;
 }
 
-export function isRecentId(id: string): boolean {
+export function isRecentSegmentId(id: string): boolean {
   return id.startsWith(RECENT_FOLDER);
 }
 
@@ -56,7 +56,7 @@ export function batchPrefix({ series, number }: Batch): string {
   return `${seriesPrefix(series)}${String(number).padStart(4, '0')}-`;
 }
 
-export function batchOfId(recentId: string): Batch {
+export function parseBatchFromRecentId(recentId: string): Batch {
   const [, series, file] = recentId.split('/');
   return { series: series!, number: Number(file!.slice(0, 4)) };
 }
@@ -74,9 +74,12 @@ function rollUpSuffix({ series, number }: Batch, isLast: boolean): string {
   return (suffix % 2 ** 32).toString(16).padStart(8, '0');
 }
 
-/** @param member the id of the recent segment whose time the roll-up gets */
-export function rollUpId(member: string, isLast: boolean): string {
-  return timestampPrefix(getSegmentId(member)) + rollUpSuffix(batchOfId(member), isLast);
+/** @param recentSegmentId the id of the recent segment whose time the roll-up gets */
+export function rollUpId(recentSegmentId: string, isLast: boolean): string {
+  return (
+    timestampPrefix(getSegmentId(recentSegmentId)) +
+    rollUpSuffix(parseBatchFromRecentId(recentSegmentId), isLast)
+  );
 }
 
 /** Returns a function that finds the roll-up of a batch among segments. */
@@ -88,14 +91,14 @@ export function createRollUpLookup<Segment extends { readonly id: string }>(
     for (const isLast of [false, true]) {
       const rollUp = segmentsBySuffix
         .get(rollUpSuffix(batch, isLast))
-        ?.find(({ id }) => fitsSeries(batch.series, parseIdTime(id)));
+        ?.find(({ id }) => isWithinSeriesPeriod(batch.series, parseIdTime(id)));
       if (rollUp !== undefined) return { rollUp, isLast };
     }
     return undefined;
   };
 }
 
-export function fitsSeries(series: string, time: Date): boolean {
+export function isWithinSeriesPeriod(series: string, time: Date): boolean {
   const ageMs = +time - +parseIdTime(series);
   return ageMs >= 0 && ageMs < SERIES_MS;
 }

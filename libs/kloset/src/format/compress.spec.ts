@@ -1,7 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { zstdCompressSync } from 'node:zlib';
 import fc from 'fast-check';
-import { compress, decompress, prependPlainBytesToFrame, splitPlainBytesFromFrame } from './compress.ts';
+import {
+  compress,
+  decompress,
+  prependUncompressedBytesToFrame,
+  splitUncompressedBytesFromFrame,
+} from './compress.ts';
 
 describe('compression', () => {
   it('round-trips any input, including an empty one, at every level in use', () => {
@@ -58,19 +63,19 @@ describe('a frame joined from plain bytes and a compressed frame', () => {
     'decompresses to both parts and can be split again: %i and %i bytes',
     (...lengths) => {
       const [plain, rest] = lengths.map(repeatingBytes) as [Buffer, Buffer];
-      const joined = Buffer.concat(prependPlainBytesToFrame(plain, compress(rest)));
+      const joined = Buffer.concat(prependUncompressedBytesToFrame(plain, compress(rest)));
       expect(decompress(joined, plain.length + rest.length).equals(Buffer.concat([plain, rest]))).toBe(true);
-      const split = splitPlainBytesFromFrame(joined, lengths)!;
+      const split = splitUncompressedBytesFromFrame(joined, lengths)!;
       expect(split.plain.equals(plain)).toBe(true);
       expect(decompress(split.frame, rest.length).equals(rest)).toBe(true);
     },
   );
 
   it('is not confused with an ordinary or truncated frame', () => {
-    expect(splitPlainBytesFromFrame(compress(repeatingBytes(5000)), [1000, 4000])).toBeUndefined();
+    expect(splitUncompressedBytesFromFrame(compress(repeatingBytes(5000)), [1000, 4000])).toBeUndefined();
     const joined = Buffer.concat(
-      prependPlainBytesToFrame(repeatingBytes(1000), compress(repeatingBytes(4000))),
+      prependUncompressedBytesToFrame(repeatingBytes(1000), compress(repeatingBytes(4000))),
     );
-    expect(splitPlainBytesFromFrame(joined.subarray(0, 500), [1000, 4000])).toBeUndefined();
+    expect(splitUncompressedBytesFromFrame(joined.subarray(0, 500), [1000, 4000])).toBeUndefined();
   });
 });

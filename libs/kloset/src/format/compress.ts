@@ -69,7 +69,7 @@ const MAX_BLOCK = 128 * 1024;
  * @param frame the output of {@link compress}
  * @returns the parts of the new frame
  */
-export function prependPlainBytesToFrame(plainBytes: Uint8Array, frame: Uint8Array): Uint8Array[] {
+export function prependUncompressedBytesToFrame(plainBytes: Uint8Array, frame: Uint8Array): Uint8Array[] {
   const parts: Uint8Array[] = [JOINED_HEADER];
   for (let offset = 0; offset < plainBytes.length; offset += MAX_BLOCK) {
     const block = plainBytes.subarray(offset, offset + MAX_BLOCK);
@@ -84,12 +84,12 @@ export function prependPlainBytesToFrame(plainBytes: Uint8Array, frame: Uint8Arr
 }
 
 /**
- * Reverses {@link prependPlainBytesToFrame} without decompressing anything.
+ * Reverses {@link prependUncompressedBytesToFrame} without decompressing anything.
  *
  * @param sizes the size of the plain bytes and the decompressed size of the rest
- * @returns undefined if {@link prependPlainBytesToFrame} did not build this frame
+ * @returns undefined if {@link prependUncompressedBytesToFrame} did not build this frame
  */
-export function splitPlainBytesFromFrame(
+export function splitUncompressedBytesFromFrame(
   joinedBytes: Buffer,
   [plainBytes, restBytes]: readonly [number, number],
 ): { readonly plain: Buffer; readonly frame: Buffer } | undefined {

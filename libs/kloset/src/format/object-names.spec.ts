@@ -5,16 +5,16 @@ import {
   clusterConfigObjectName,
   deletionListName,
   epochId,
-  epochName,
+  epochAnnouncementName,
   generateIdBetween,
   isBackdatedId,
   markerName,
   newBackdatedId,
   newTimestampedId,
-  noteName,
+  damageNoteName,
   parseObjectName,
   rootCopyName,
-  snapshotName,
+  snapshotRecordName,
   timestampPrefix,
   STORE_FILE,
   tableName,
@@ -23,7 +23,8 @@ import {
 
 const TIME = new Date('2026-05-01T02:03:04.005Z');
 
-const isId = (id: string): boolean => parseObjectName(snapshotName('a'.repeat(32), id)).kind === 'snapshot';
+const isId = (id: string): boolean =>
+  parseObjectName(snapshotRecordName('a'.repeat(32), id)).kind === 'snapshot';
 
 describe('a backdated snapshot id', () => {
   it('is a valid id that sorts before all normal ids', () => {
@@ -87,8 +88,8 @@ describe('the name of an object', () => {
           const id = newTimestampedId(at);
           expect(parseObjectName(chunkName(cluster, digest))).toEqual({ kind: 'chunk', cluster, id: digest });
           expect(parseObjectName(tableName(cluster, digest))).toEqual({ kind: 'table', cluster, id: digest });
-          expect(parseObjectName(snapshotName(cluster, id))).toEqual({ kind: 'snapshot', cluster, id });
-          expect(parseObjectName(noteName(cluster, id))).toEqual({ kind: 'note', cluster, id });
+          expect(parseObjectName(snapshotRecordName(cluster, id))).toEqual({ kind: 'snapshot', cluster, id });
+          expect(parseObjectName(damageNoteName(cluster, id))).toEqual({ kind: 'note', cluster, id });
           expect(parseObjectName(deletionListName(cluster, id))).toEqual({ kind: 'doomed', cluster, id });
           expect(parseObjectName(rootCopyName(cluster, id))).toEqual({ kind: 'roots', cluster, id });
           for (const kind of ['forgotten', 'pinned', 'accepted', 'incomplete', 'report'] as const)
@@ -104,7 +105,11 @@ describe('the name of an object', () => {
             cluster,
             id: id8,
           });
-          expect(parseObjectName(epochName(number))).toEqual({ kind: 'epoch', cluster: '', id: id8 });
+          expect(parseObjectName(epochAnnouncementName(number))).toEqual({
+            kind: 'epoch',
+            cluster: '',
+            id: id8,
+          });
           const config = clusterConfigObjectName(cluster, number);
           expect(parseObjectName(config)).toEqual({ kind: 'config', cluster, id: config.slice(-8) });
           expect(Number(config.slice(-8))).toBe(number);

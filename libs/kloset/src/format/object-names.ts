@@ -65,11 +65,11 @@ export function tableName(cluster: string, digest: string): string {
   return `${clusterPrefix(cluster)}tables/${digest}`;
 }
 
-export function snapshotName(cluster: string, id: string): string {
+export function snapshotRecordName(cluster: string, id: string): string {
   return `${clusterPrefix(cluster)}snapshots/${id}`;
 }
 
-export function noteName(cluster: string, id: string): string {
+export function damageNoteName(cluster: string, id: string): string {
   return `${clusterPrefix(cluster)}notes/${id}`;
 }
 
@@ -79,7 +79,7 @@ export function markerName(cluster: string, kind: MarkerKind, id: string): strin
 }
 
 /** The name of the store-wide announcement of a key epoch. */
-export function epochName(epoch: number): string {
+export function epochAnnouncementName(epoch: number): string {
   return `${EPOCHS_PREFIX}${epochId(epoch)}`;
 }
 
@@ -112,16 +112,16 @@ export function changeLogObjectName(cluster: string, id: string): string {
 const JOINED_SUFFIX = '-joined';
 
 /** Whether a change-log id belongs to an object that joins several segments. */
-export function isJoinedId(id: string): boolean {
+export function isMergedObjectId(id: string): boolean {
   return id.endsWith(JOINED_SUFFIX);
 }
 
 /**
- * @param last the id of the last segment in the joined object
+ * @param lastSegmentId the id of the last segment in the joined object
  * @param digits distinguish joined objects that end with the same segment
  */
-export function buildJoinedId(last: string, digits: string): string {
-  return `${timestampPrefix(last)}${digits}${JOINED_SUFFIX}`;
+export function buildMergedObjectId(lastSegmentId: string, digits: string): string {
+  return `${timestampPrefix(lastSegmentId)}${digits}${JOINED_SUFFIX}`;
 }
 
 /** Returns the random suffix of a change-log id. */
@@ -135,7 +135,7 @@ export function getSegmentId(id: string): string {
 }
 
 /** Returns the prefix shared by all ids of the same hour. */
-export function getIdHour(id: string): string {
+export function getIdHourPrefix(id: string): string {
   return getSegmentId(id).slice(0, 'YYYYMMDDtHH'.length);
 }
 

@@ -29,18 +29,21 @@ export function parseJson(plaintext: Uint8Array): unknown {
  * Parses the JSON of an object and validates it against a schema.
  *
  * @param problem the error message, which follows the object's name
- * @throws KlosetStoreError `object.malformed`
+ * @throws KlosetStoreError `objectName.malformed`
  */
 export function parseJsonWithSchema<Schema extends z.ZodType>(
   schema: Schema,
   plaintext: Uint8Array,
-  object: string,
+  objectName: string,
   problem = 'does not have the expected content',
 ): z.output<Schema> {
   try {
     return schema.parse(parseJson(plaintext));
   } catch (cause) {
-    throw new KlosetStoreError('object.malformed', `${object} ${problem}`, { context: { object }, cause });
+    throw new KlosetStoreError('object.malformed', `${objectName} ${problem}`, {
+      context: { object: objectName },
+      cause,
+    });
   }
 }
 
@@ -51,14 +54,14 @@ export function parseJsonWithSchema<Schema extends z.ZodType>(
 export function parseJsonKeepingUnknownFields<Schema extends z.ZodType>(
   schema: Schema,
   json: Uint8Array,
-  object: string,
+  objectName: string,
 ): z.output<Schema> {
   const validate = (value: unknown): z.output<Schema> => {
     // `validate` builds no copy, and `parse` explains a failure.
     if (!z.validate(schema, value)) schema.parse(value);
     return value as z.output<Schema>;
   };
-  return parseJsonWithSchema(z.unknown().transform(validate), json, object);
+  return parseJsonWithSchema(z.unknown().transform(validate), json, objectName);
 }
 
 /** Whether `parseJson` would reject this input. Writers use it to avoid storing unreadable objects. */

@@ -36,39 +36,39 @@ export interface DecodedRows {
  * @throws KlosetStoreError `object.malformed`.
  */
 export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefined): DecodedRows {
-  const walk = new RowCursor(index);
-  const { count } = walk;
+  const cursor = new RowCursor(index);
+  const { count } = cursor;
   const flags = new Uint8Array(count);
   const mainRevisions = new Float64Array(count);
   const subRevisions = new Uint32Array(count);
-  const create = new Float64Array(count);
+  const createRevisions = new Float64Array(count);
   const version = new Float64Array(count);
   const lease: bigint[] = [];
   const valueStart = new Float64Array(count + 1);
-  const keys = new ExpandedKeys(count, walk.keyBytes);
-  for (let i = 0; walk.next(); i++) {
+  const keys = new ExpandedKeys(count, cursor.keyBytes);
+  for (let i = 0; cursor.next(); i++) {
     // All versions of a key are adjacent and share one copy of the key.
-    if (walk.isNewKey) keys.append(walk);
+    if (cursor.isNewKey) keys.append(cursor);
     keys.assignToRow(i);
-    flags[i] = walk.flags;
-    mainRevisions[i] = walk.main;
-    subRevisions[i] = walk.sub;
-    create[i] = walk.createRevision;
-    version[i] = walk.version;
-    lease.push(walk.lease);
-    valueStart[i + 1] = walk.valueEnd;
+    flags[i] = cursor.flags;
+    mainRevisions[i] = cursor.main;
+    subRevisions[i] = cursor.sub;
+    createRevisions[i] = cursor.createRevision;
+    version[i] = cursor.version;
+    lease.push(cursor.lease);
+    valueStart[i + 1] = cursor.valueEnd;
   }
   if (values !== undefined && valueStart[count] !== values.length) throw valuesMismatchError();
 
-  const order = sortByRevision(mainRevisions, subRevisions);
-  const numbers = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
+  const indexesInRevisionOrder = sortRowIndexesByRevision(mainRevisions, subRevisions);
+  const keyValueFields = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
   const readKeyValueFields = (i: number) => {
     const isPut = (flags[i]! & ~ROW_LEASE) === 0;
-    numbers.createRevision = isPut ? create[i]! : 0;
-    numbers.modRevision = isPut ? mainRevisions[i]! : 0;
-    numbers.version = isPut ? version[i]! : 0;
-    numbers.lease = lease[i]!;
-    return numbers;
+    keyValueFields.createRevision = isPut ? createRevisions[i]! : 0;
+    keyValueFields.modRevision = isPut ? mainRevisions[i]! : 0;
+    keyValueFields.version = isPut ? version[i]! : 0;
+    keyValueFields.lease = lease[i]!;
+    return keyValueFields;
   };
   const getKeySize = (i: number) => (flags[i]! & ROW_TOMBSTONE ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE);
   const getValueSize = (i: number) => valueStart[i + 1]! - valueStart[i]!;
@@ -78,21 +78,24 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
   };
   return {
     count,
-    main: (row) => mainRevisions[order[row]!]!,
-    sub: (row) => subRevisions[order[row]!]!,
-    isTombstone: (row) => (flags[order[row]!]! & ROW_TOMBSTONE) !== 0,
-    userKey: (row) => (flags[order[row]!]! & ROW_RAW ? undefined : keys.keyOfRow(order[row]!)),
-    lease: (row) => lease[order[row]!]!,
-    valueSize: (row) => getValueSize(order[row]!),
-    value: (row) => getValue(order[row]!),
-    keySize: (row) => getKeySize(order[row]!),
+    main: (row) => mainRevisions[indexesInRevisionOrder[row]!]!,
+    sub: (row) => subRevisions[indexesInRevisionOrder[row]!]!,
+    isTombstone: (row) => (flags[indexesInRevisionOrder[row]!]! & ROW_TOMBSTONE) !== 0,
+    userKey: (row) =>
+      flags[indexesInRevisionOrder[row]!]! & ROW_RAW
+        ? undefined
+        : keys.keyOfRow(indexesInRevisionOrder[row]!),
+    lease: (row) => lease[indexesInRevisionOrder[row]!]!,
+    valueSize: (row) => getValueSize(indexesInRevisionOrder[row]!),
+    value: (row) => getValue(indexesInRevisionOrder[row]!),
+    keySize: (row) => getKeySize(indexesInRevisionOrder[row]!),
     size(row) {
-      const i = order[row]!;
+      const i = indexesInRevisionOrder[row]!;
       if (flags[i]! & ROW_RAW) return getKeySize(i) + getValueSize(i);
       return getKeySize(i) + computeKeyValueSize(readKeyValueFields(i), keys.size(i), getValueSize(i));
     },
     write(row, output, offset) {
-      const i = order[row]!;
+      const i = indexesInRevisionOrder[row]!;
       const writeOffset =
         offset +
         writeRevisionKey(
@@ -113,7 +116,7 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
 }
 
 /** Returns the row indexes sorted by revision. */
-function sortByRevision(main: Float64Array, sub: Uint32Array): Uint32Array {
+function sortRowIndexesByRevision(main: Float64Array, sub: Uint32Array): Uint32Array {
   const count = main.length;
   let [firstRevision, lastRevision, subRevisionCount] = [Infinity, 0, 1];
   for (let i = 0; i < count; i++) {
@@ -125,11 +128,11 @@ function sortByRevision(main: Float64Array, sub: Uint32Array): Uint32Array {
   if ((lastRevision - firstRevision + 1) * subRevisionCount * count > Number.MAX_SAFE_INTEGER)
     return order.map((_, i) => i).sort((a, b) => main[a]! - main[b]! || sub[a]! - sub[b]!);
   // Pack revision and index into one number, because sorting without a comparator is five times faster.
-  const numbers = new Float64Array(count);
+  const packedSortKeys = new Float64Array(count);
   for (let i = 0; i < count; i++)
-    numbers[i] = ((main[i]! - firstRevision) * subRevisionCount + sub[i]!) * count + i;
-  numbers.sort();
-  for (let i = 0; i < count; i++) order[i] = numbers[i]! % count;
+    packedSortKeys[i] = ((main[i]! - firstRevision) * subRevisionCount + sub[i]!) * count + i;
+  packedSortKeys.sort();
+  for (let i = 0; i < count; i++) order[i] = packedSortKeys[i]! % count;
   return order;
 }
 
@@ -153,18 +156,18 @@ class ExpandedKeys {
     this.#ends = new Uint32Array(count);
   }
 
-  /** Appends the current key of `walk`: the prefix shared with the previous key, then its own suffix. */
-  append(walk: RowCursor): void {
-    const { shared: sharedLength } = walk;
+  /** Appends the current key of `cursor`: the prefix shared with the previous key, then its own suffix. */
+  append(cursor: RowCursor): void {
+    const { shared: sharedLength } = cursor;
     const start = this.#end;
-    const end = start + sharedLength + walk.restSize;
+    const end = start + sharedLength + cursor.restSize;
     if (end > this.#bytes.length) {
       const grownBytes = new Uint8Array(Math.max(end, this.#bytes.length * 2));
       grownBytes.set(this.#bytes);
       this.#bytes = grownBytes;
     }
     this.#bytes.copyWithin(start, this.#lastStart, this.#lastStart + sharedLength);
-    walk.writeKeySuffix(this.#bytes, start + sharedLength);
+    cursor.writeKeySuffix(this.#bytes, start + sharedLength);
     this.#lastStart = start;
     this.#end = end;
   }

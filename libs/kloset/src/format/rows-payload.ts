@@ -68,17 +68,20 @@ export function encodeRowsPayload(
   // Latin-1 strings compare as bytes do, and engines sort strings fast.
   parsedRows.sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : a.main - b.main || a.sub - b.sub));
 
-  const base = parsedRows.reduce((low, row) => Math.min(low, row.main), Number.MAX_SAFE_INTEGER);
+  const lowestMainRevision = parsedRows.reduce(
+    (low, row) => Math.min(low, row.main),
+    Number.MAX_SAFE_INTEGER,
+  );
   const flags = new ByteWriter(parsedRows.length);
-  const prefix = new ByteWriter(parsedRows.length);
-  const suffix = new ByteWriter(parsedRows.length);
-  const keys = new ByteWriter(parsedRows.length * 32);
+  const sharedPrefixLengths = new ByteWriter(parsedRows.length);
+  const keySuffixLengths = new ByteWriter(parsedRows.length);
+  const keySuffixes = new ByteWriter(parsedRows.length * 32);
   const mainRevisions = new ByteWriter(parsedRows.length * 3);
   const subRevisions = new ByteWriter(parsedRows.length);
-  const create = new ByteWriter(parsedRows.length * 3);
+  const createRevisionDeltas = new ByteWriter(parsedRows.length * 3);
   const version = new ByteWriter(parsedRows.length);
   const lease = new ByteWriter(16);
-  const lengths = new ByteWriter(parsedRows.length * 2);
+  const valueLengths = new ByteWriter(parsedRows.length * 2);
   const values = allocate(parsedRows.reduce((sum, row) => sum + row.valueEnd - row.valueStart, 0));
 
   let previousKey: Uint8Array = new Uint8Array(0);
@@ -86,37 +89,37 @@ export function encodeRowsPayload(
   for (const row of parsedRows) {
     flags.u8(row.flags);
     const sharedLength = computeSharedPrefixLength(previousKey, row.keyBytes);
-    prefix.varint(sharedLength);
-    suffix.varint(row.keyBytes.length - sharedLength);
-    keys.raw(row.keyBytes.subarray(sharedLength));
+    sharedPrefixLengths.varint(sharedLength);
+    keySuffixLengths.varint(row.keyBytes.length - sharedLength);
+    keySuffixes.raw(row.keyBytes.subarray(sharedLength));
     previousKey = row.keyBytes;
-    mainRevisions.varint(row.main - base);
+    mainRevisions.varint(row.main - lowestMainRevision);
     subRevisions.varint(row.sub);
     if (row.flags === 0 || row.flags === ROW_LEASE) {
-      create.varint(row.sinceCreate);
+      createRevisionDeltas.varint(row.sinceCreate);
       version.varint(row.version);
     }
     if (row.flags & ROW_LEASE) lease.u64(row.lease);
     const size = row.valueEnd - row.valueStart;
-    lengths.varint(size);
+    valueLengths.varint(size);
     values.set(rows.bytes.subarray(row.valueStart, row.valueEnd), filledBytes);
     filledBytes += size;
   }
 
   const index = new ByteWriter(parsedRows.length * 64)
     .varint(parsedRows.length)
-    .varint(parsedRows.length === 0 ? 0 : base);
+    .varint(parsedRows.length === 0 ? 0 : lowestMainRevision);
   for (const column of [
     flags,
-    prefix,
-    suffix,
-    keys,
+    sharedPrefixLengths,
+    keySuffixLengths,
+    keySuffixes,
     mainRevisions,
     subRevisions,
-    create,
+    createRevisionDeltas,
     version,
     lease,
-    lengths,
+    valueLengths,
   ]) {
     index.lengthPrefixed(column.finish());
   }
@@ -145,7 +148,7 @@ function parseRows({ bytes, lengths, tombstones }: RawRows): ParsedRow[] {
       valueStart,
       valueEnd: end,
     };
-    if (parseCanonicalKeyValue(bytes, valueStart, end, fields) && fitsColumns(row, fields)) {
+    if (parseCanonicalKeyValue(bytes, valueStart, end, fields) && canEncodeLosslesslyInColumns(row, fields)) {
       row.key = buffer.toString('latin1', fields.keyStart, fields.keyEnd);
       row.keyBytes = bytes.subarray(fields.keyStart, fields.keyEnd);
       row.sinceCreate = row.main - fields.createRevision;
@@ -167,7 +170,7 @@ function parseRows({ bytes, lengths, tombstones }: RawRows): ParsedRow[] {
  * Whether the columns can represent the row exactly: a tombstone has only a key, and a put has its own
  * revision as mod_revision.
  */
-function fitsColumns(row: ParsedRow, fields: ReturnType<typeof createEmptyFields>): boolean {
+function canEncodeLosslesslyInColumns(row: ParsedRow, fields: ReturnType<typeof createEmptyFields>): boolean {
   if (row.flags & ROW_TOMBSTONE) {
     return (
       fields.createRevision === 0 &&

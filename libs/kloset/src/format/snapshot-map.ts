@@ -63,9 +63,9 @@ const MAX_CHUNK_ROWS = 1 << 20;
 
 export function encodeSnapshotMap(map: SnapshotMap, neededObjects: readonly NeededObject[]): Uint8Array {
   const indexByDigest = new Map(neededObjects.map((object, i) => [object.digest, i]));
-  const table = new Map(map.tables.map((each, i) => [each.digest, i]));
-  const getDigestIndex = (digest: string, among = indexByDigest): number => {
-    const index = among.get(digest);
+  const tableIndexByDigest = new Map(map.tables.map((each, i) => [each.digest, i]));
+  const getDigestIndex = (digest: string, indexes = indexByDigest): number => {
+    const index = indexes.get(digest);
     if (index === undefined) throw new RangeError(`object ${digest} is not among those the snapshot needs`);
     return index;
   };
@@ -75,7 +75,7 @@ export function encodeSnapshotMap(map: SnapshotMap, neededObjects: readonly Need
   for (const chunk of map.rowChunks) {
     writer
       .varint(getDigestIndex(chunk.digest))
-      .varint(getDigestIndex(chunk.table, table))
+      .varint(getDigestIndex(chunk.table, tableIndexByDigest))
       .varint(chunk.section)
       .varint(chunk.rows)
       .varint(chunk.plainBytes)
@@ -108,8 +108,8 @@ export function decodeSnapshotMap(
     return object;
   };
   /** Each object is listed only once, so a higher count is an attempt to exhaust memory. */
-  const readObjectCount = (unit: number): number => {
-    const count = reader.itemCount(unit);
+  const readObjectCount = (minBytesPerEntry: number): number => {
+    const count = reader.itemCount(minBytesPerEntry);
     if (count > neededObjects.length)
       throw reader.malformedError('its map has more entries than its list of needed objects');
     return count;
@@ -125,7 +125,7 @@ export function decodeSnapshotMap(
     const plainBytes = reader.varint();
     const firstMain = reader.varint();
     const firstSub = reader.varint();
-    const liveMap = readLiveMap(reader, rows);
+    const liveMap = readLiveRowBitmap(reader, rows);
     return {
       digest: object.digest,
       objectSize: object.size,
@@ -143,7 +143,7 @@ export function decodeSnapshotMap(
   return { tables, rowChunks, bucketChunks };
 }
 
-function readLiveMap(reader: ByteReader, rows: number): Uint8Array | undefined {
+function readLiveRowBitmap(reader: ByteReader, rows: number): Uint8Array | undefined {
   const liveMapTag = reader.u8();
   if (liveMapTag === 0) return undefined;
   if (liveMapTag !== 1) throw reader.malformedError('a live map is of an unknown kind');

@@ -89,7 +89,7 @@ export const summarySchema = z.object({
   lastRowCrc: count.optional(),
   /**
    * The checksum of all rows of the last revision except the first. Absent if that revision is compacted. See
-   * `checksumLaterRows`.
+   * `checksumRowsAfterFirst`.
    */
   laterRowsCrc: count.optional(),
   pageSize: bytes,

@@ -1,14 +1,14 @@
 import { isStorageError } from '@etcd-kloset/storage';
 import * as z from 'zod';
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
-import { epochId, epochName } from '../format/object-names.ts';
+import { epochId, epochAnnouncementName } from '../format/object-names.ts';
 import { parseJson } from '../format/parse-json.ts';
 import { verifySignature, signInContext } from '../crypto/signature.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
 import { verifySignedObject, parseSignedObject } from '../objects/signed-object.ts';
 import { type MasterBundle, createOwnerRing } from '../keys/master-bundle.ts';
-import { deriveAnnouncingKey } from '../keys/derivations.ts';
+import { deriveAnnouncementSigningKey } from '../keys/derivations.ts';
 import type { KeyRing } from '../keys/key-ring.ts';
 import { readObject } from '../store/read-object.ts';
 import { type Store } from '../store/store.ts';
@@ -43,9 +43,9 @@ export function buildAnnouncement(bundle: MasterBundle, epoch: number): Announce
   const keeperPublicKey = Buffer.from(createOwnerRing(bundle).keeperPublicKey(epoch)).toString('base64url');
   const { dataPrivateKey } = bundle.epochs.find((each) => each.epoch === epoch - 1)!;
   const signature = signInContext(
-    deriveAnnouncingKey(bundle.storeSecret, dataPrivateKey),
+    deriveAnnouncementSigningKey(bundle.storeSecret, dataPrivateKey),
     buildAnnouncementContext(bundle, epoch),
-    buildSignedBytes({ begins: epochStart, keeperPublicKey }),
+    buildBytesToSign({ begins: epochStart, keeperPublicKey }),
   );
   return {
     begins: epochStart,
@@ -59,16 +59,25 @@ function buildAnnouncementContext({ store }: Pick<KeyRing, 'store'>, epoch: numb
   return { format: FORMAT_VERSION, store, kind: 'announcement', id: epochId(epoch), epoch: epoch - 1 };
 }
 
-const buildSignedBytes = ({ begins, keeperPublicKey }: AnnouncementFields): Uint8Array =>
+const buildBytesToSign = ({ begins, keeperPublicKey }: AnnouncementFields): Uint8Array =>
   Buffer.from(`${begins} ${keeperPublicKey}`);
 
-/** @param before the keys of the previous epoch */
-export function isSignedByOwner(before: KeyRing, epoch: number, fields: AnnouncementFields): boolean {
-  const key = before.announcingPublicKey();
+/** @param previousEpochRing the keys of the previous epoch */
+export function isSignedByOwner(
+  previousEpochRing: KeyRing,
+  epoch: number,
+  fields: AnnouncementFields,
+): boolean {
+  const key = previousEpochRing.announcingPublicKey();
   if (key === undefined || fields.ownerSignature === undefined) return false;
   try {
     const signature = Buffer.from(fields.ownerSignature, 'base64url');
-    verifySignature(key, buildAnnouncementContext(before, epoch), buildSignedBytes(fields), signature);
+    verifySignature(
+      key,
+      buildAnnouncementContext(previousEpochRing, epoch),
+      buildBytesToSign(fields),
+      signature,
+    );
     return true;
   } catch (error) {
     if (error instanceof KlosetStoreError) return false;
@@ -96,23 +105,23 @@ export const buildAnnouncementKind = (epoch: number) =>
  */
 export async function readAnnouncement(
   store: Store,
-  before: KeyRing,
+  previousEpochRing: KeyRing,
   epoch: number,
 ): Promise<Announcement | 'another' | 'damaged' | undefined> {
-  const name = epochName(epoch);
+  const name = epochAnnouncementName(epoch);
   try {
     return await readObject(store, name, MAX_ANNOUNCEMENT_BYTES, (bytes) => {
       const { epoch: signingEpoch, body } = verifySignedObject(
-        before,
+        previousEpochRing,
         undefined,
         buildAnnouncementKind(epoch),
         bytes,
         name,
       );
-      const fields = signingEpoch === before.epoch ? parseAnnouncement(body) : undefined;
+      const fields = signingEpoch === previousEpochRing.epoch ? parseAnnouncement(body) : undefined;
       return fields === undefined
         ? 'another'
-        : { ...fields, isByOwner: isSignedByOwner(before, epoch, fields) };
+        : { ...fields, isByOwner: isSignedByOwner(previousEpochRing, epoch, fields) };
     });
   } catch (error) {
     if (isStorageError(error)) {
@@ -137,7 +146,7 @@ export async function readEpochStartTimes(
 ): Promise<Map<number, string>> {
   const startsByEpoch = new Map<number, string>();
   for (const epoch of epochs) {
-    const name = epochName(epoch);
+    const name = epochAnnouncementName(epoch);
     const pendingRead = readObject(store, name, MAX_ANNOUNCEMENT_BYTES, (bytes) =>
       parseAnnouncement(parseSignedObject('KLM', bytes, name).body),
     );
@@ -163,7 +172,11 @@ function parseAnnouncement(body: Uint8Array): AnnouncementFields | undefined {
   }
 }
 
-export async function isAnnounced(store: Store, bundle: MasterBundle, epoch: number): Promise<boolean> {
+export async function hasNoConflictingAnnouncement(
+  store: Store,
+  bundle: MasterBundle,
+  epoch: number,
+): Promise<boolean> {
   return (await findAnnouncementMismatch(store, bundle, epoch)) === undefined;
 }
 
@@ -205,11 +218,11 @@ export async function requireKeysMatchAnnouncements(
     if (mismatch === undefined || (mismatch === 'unverified' && trustedSigner === 'owner')) continue;
     throw new KlosetStoreError(
       'key.not-announced',
-      `The keys for epoch ${epoch} in the key file ${file} differ from those announced in ${epochName(epoch)}. One of the two was written by someone who is no longer an owner.`,
+      `The keys for epoch ${epoch} in the key file ${file} differ from those announced in ${epochAnnouncementName(epoch)}. One of the two was written by someone who is no longer an owner.`,
       {
         advice:
           "Find out who can write to the store. If you are sure that the key file is right, delete the announcement with your storage provider's tools.",
-        context: { object: epochName(epoch), isByOwner: mismatch === 'owner' },
+        context: { object: epochAnnouncementName(epoch), isByOwner: mismatch === 'owner' },
       },
     );
   }
@@ -221,7 +234,7 @@ export async function requireKeysMatchAnnouncements(
  * @returns `owner` if an owner signed the announcement. `unverified` if it has only the maintenance key's
  * signature, so that it is forged or from an earlier release
  */
-export async function findNextEpochAnnouncer(
+export async function findNextAnnouncementSigner(
   store: Store,
   bundle: MasterBundle,
 ): Promise<'owner' | 'unverified' | undefined> {

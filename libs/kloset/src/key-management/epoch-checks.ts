@@ -2,7 +2,7 @@ import { KlosetStoreError } from '../errors.ts';
 import {
   clusterPrefix,
   epochId,
-  epochName,
+  epochAnnouncementName,
   EPOCHS_PREFIX,
   markerName,
   parseObjectName,
@@ -11,12 +11,12 @@ import type { MasterBundle } from '../keys/master-bundle.ts';
 import { type KeyRing, describeRole } from '../keys/key-ring.ts';
 import type { Cluster } from '../cluster/cluster-folder.ts';
 import { COMMIT_GRACE_MS } from '../keys/late-writes-with-retired-keys.ts';
-import { readMarkers } from '../markers/markers.ts';
+import { readValidMarkers } from '../markers/markers.ts';
 import { type Store } from '../store/store.ts';
 import {
   type Announcement,
   announcementSchema,
-  findNextEpochAnnouncer,
+  findNextAnnouncementSigner,
   isSignedByOwner,
   readAnnouncement,
 } from './epoch-announcements.ts';
@@ -29,7 +29,7 @@ import {
  * @throws `key.ended`
  */
 export async function requireNewestEpoch(store: Store, bundle: MasterBundle): Promise<void> {
-  if ((await findNextEpochAnnouncer(store, bundle)) !== 'owner') return;
+  if ((await findNextAnnouncementSigner(store, bundle)) !== 'owner') return;
   throw new KlosetStoreError(
     'key.ended',
     `The keys of this store were rotated, and the given key cannot open epoch ${bundle.current + 1}.`,
@@ -53,11 +53,11 @@ export async function requireCurrentMaintenanceKey(
   warn: (sentence: string) => void,
 ): Promise<void> {
   ring.keeperKey(ring.epoch);
-  await requireNoLaterEpochInStore(store, ring, warn);
+  await requireNextEpochNotStarted(store, ring, warn);
 }
 
 /** @throws `key.ended` */
-async function requireNoLaterEpochInStore(
+async function requireNextEpochNotStarted(
   store: Store,
   ring: KeyRing,
   warn: (sentence: string) => void,
@@ -66,11 +66,11 @@ async function requireNoLaterEpochInStore(
   const announcement = await readAnnouncement(store, ring, nextEpoch);
   if (announcement === undefined || typeof announcement === 'string') return;
   if (!isAnnouncementTrusted(ring, announcement)) {
-    warn(formatUnsignedAnnouncementWarning(epochName(nextEpoch)));
+    warn(formatUnsignedAnnouncementWarning(epochAnnouncementName(nextEpoch)));
     return;
   }
   const now = await store.storage.now();
-  requireKeysValid(ring, announcement.begins, { begun: now, now, warn });
+  warnOrThrowForRotatedKeys(ring, announcement.begins, { begun: now, now, warn });
 }
 
 /**
@@ -131,11 +131,11 @@ export async function requireCurrentEpoch(
   const { ring, id } = cluster;
   const nextEpoch = ring.epoch + 1;
   if (!epochs.includes(epochId(nextEpoch)))
-    return isFirstSnapshot ? requireNoLaterEpochInStore(cluster.store, ring, warn) : undefined;
+    return isFirstSnapshot ? requireNextEpochNotStarted(cluster.store, ring, warn) : undefined;
   const warnIgnored = (name: string, { message }: Error): void => {
     warn(`${name} is ignored: ${message}`);
   };
-  const marker = (await readMarkers(cluster, 'epoch', [epochId(nextEpoch)], warnIgnored)).get(
+  const marker = (await readValidMarkers(cluster, 'epoch', [epochId(nextEpoch)], warnIgnored)).get(
     epochId(nextEpoch),
   );
   if (marker === undefined) return;
@@ -149,38 +149,42 @@ export async function requireCurrentEpoch(
     warn(formatUnsignedAnnouncementWarning(markerName(id, 'epoch', epochId(nextEpoch))));
     return;
   }
-  requireKeysValid(ring, fields.begins, { begun, now, warn });
+  warnOrThrowForRotatedKeys(ring, fields.begins, { begun, now, warn });
 }
 
 /**
- * @param begins when the next epoch begins, which ends the keys in `ring`
+ * @param nextEpochStart when the next epoch begins, which ends the keys in `ring`
  * @throws `key.ended`
  */
-function requireKeysValid(
+function warnOrThrowForRotatedKeys(
   ring: KeyRing,
-  begins: string,
+  nextEpochStart: string,
   { begun, now, warn }: Omit<EpochCheck, 'epochs'>,
 ): void {
-  const end = new Date(begins);
+  const keysValidUntil = new Date(nextEpochStart);
   const nextEpoch = ring.epoch + 1;
   const rotationMessage = `the keys of this store were rotated from epoch ${ring.epoch} to epoch ${nextEpoch}`;
-  if (now < end) {
+  if (now < keysValidUntil) {
     warn(
-      `${rotationMessage}. This ${describeRole(ring.role)} key is valid until ${end.toISOString()}: ${formatRenewalAdvice(ring)}`,
+      `${rotationMessage}. This ${describeRole(ring.role)} key is valid until ${keysValidUntil.toISOString()}: ${formatRenewalAdvice(ring)}`,
     );
     return;
   }
-  if (begun < end && now.getTime() < end.getTime() + COMMIT_GRACE_MS) {
+  if (begun < keysValidUntil && now.getTime() < keysValidUntil.getTime() + COMMIT_GRACE_MS) {
     warn(
       `${rotationMessage} while this backup was running. The backup is valid, but the next one needs a new key: ${formatRenewalAdvice(ring)}`,
     );
     return;
   }
   const outcomeText = ring.role === 'keeper' ? 'nothing was changed' : 'the old key can store nothing more';
-  throw new KlosetStoreError('key.ended', `${rotationMessage} at ${end.toISOString()}; ${outcomeText}.`, {
-    advice: `${formatRenewalAdvice(ring)[0]!.toUpperCase()}${formatRenewalAdvice(ring).slice(1)}.`,
-    context: { epoch: ring.epoch, newest: nextEpoch },
-  });
+  throw new KlosetStoreError(
+    'key.ended',
+    `${rotationMessage} at ${keysValidUntil.toISOString()}; ${outcomeText}.`,
+    {
+      advice: `${formatRenewalAdvice(ring)[0]!.toUpperCase()}${formatRenewalAdvice(ring).slice(1)}.`,
+      context: { epoch: ring.epoch, newest: nextEpoch },
+    },
+  );
 }
 
 function formatRenewalAdvice({ role, clusterOnly }: KeyRing): string {

@@ -1,7 +1,13 @@
 import { type Storage, StorageError } from '@etcd-kloset/storage';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
-import { epochId, epochName, KEYS_PREFIX, markerName, parseObjectName } from '../format/object-names.ts';
+import {
+  epochId,
+  epochAnnouncementName,
+  KEYS_PREFIX,
+  markerName,
+  parseObjectName,
+} from '../format/object-names.ts';
 import { addEpoch, type MasterBundle, createOwnerRing } from '../keys/master-bundle.ts';
 import {
   type Credential,
@@ -27,8 +33,8 @@ import { readEpochStartTimes } from './epoch-announcements.ts';
 import { requireCurrentEpoch, requireCurrentMaintenanceKey, requireNewestEpoch } from './epoch-checks.ts';
 import { rotateKeys } from './key-rotation.ts';
 import { writeRootCopies, removeKeyFiles } from '../open/root-file-copies.ts';
-import { putMarker, readMarkers } from '../markers/markers.ts';
-import { openOwnerKeys } from './open-keys.ts';
+import { putMarker, readValidMarkers } from '../markers/markers.ts';
+import { decryptMasterKeysAsOwner } from './open-keys.ts';
 import { type KeyFile } from '../open/open-store.ts';
 
 let test: TestStore;
@@ -62,7 +68,8 @@ async function keyFileFor(person: string, bundle: MasterBundle, to: KeyFileFor):
   const bytes = await encryptMasterKeys(bundle, to);
   return { name: KEYS_PREFIX + keyFileName(person, bytes), bytes };
 }
-const open = (person: Person): Promise<MasterBundle> => openOwnerKeys(test.store, ownerSecrets(person));
+const open = (person: Person): Promise<MasterBundle> =>
+  decryptMasterKeysAsOwner(test.store, ownerSecrets(person));
 
 async function add(person: Person, by: MasterBundle): Promise<void> {
   const { name, bytes } = await keyFileFor(person, by, keyFor(person));
@@ -200,7 +207,7 @@ describe('concurrent key rotations', () => {
       const outcome = await test.storage.put(name, ...rest);
       if (winner === undefined && name.startsWith(overtakenAtPrefix)) {
         // An owner who has read a forged announcement deletes whichever one is there by now.
-        await test.storage.delete(epochName(2));
+        await test.storage.delete(epochAnnouncementName(2));
         winner = await rotateKeys(test.store, test.bundle);
       }
       return outcome;
@@ -233,7 +240,10 @@ describe('concurrent key rotations', () => {
 describe('a lost epoch key file', () => {
   const warned: string[] = [];
   const openWithWarnings = (person: Person): Promise<MasterBundle> =>
-    openOwnerKeys({ ...test.store, warn: (sentence) => warned.push(sentence) }, ownerSecrets(person));
+    decryptMasterKeysAsOwner(
+      { ...test.store, warn: (sentence) => warned.push(sentence) },
+      ownerSecrets(person),
+    );
   beforeEach(async () => {
     warned.length = 0;
     await add('alice', test.bundle);
@@ -292,7 +302,7 @@ describe('a revoked owner', () => {
     for (const person of ['alice', 'epoch-2']) await lose(person, { copies: true });
     await add('alice', forged);
     const error = await open('alice').catch((reason: unknown) => reason);
-    expect(error).toMatchObject({ code: 'key.not-announced', context: { object: epochName(2) } });
+    expect(error).toMatchObject({ code: 'key.not-announced', context: { object: epochAnnouncementName(2) } });
   });
 });
 
@@ -300,9 +310,9 @@ describe('an epoch announcement', () => {
   it('does not lock owners out when it is damaged or lost', async () => {
     await add('alice', test.bundle);
     const rotated = await rotateKeys(test.store, test.bundle);
-    await damageObject(test.folder, epochName(2), (bytes) => flipBit(bytes, 40));
+    await damageObject(test.folder, epochAnnouncementName(2), (bytes) => flipBit(bytes, 40));
     expect(await open('alice')).toEqual(rotated);
-    await test.storage.delete(epochName(2));
+    await test.storage.delete(epochAnnouncementName(2));
     expect(await open('alice')).toEqual(rotated);
   });
 
@@ -367,8 +377,8 @@ async function announceLegacy(by: MasterBundle, next?: MasterBundle): Promise<vo
   const words = { begins: created, keeperPublicKey: Buffer.from(keeperPublicKey).toString('base64url') };
   const body = Buffer.from(JSON.stringify({ format: 1, ...words }));
   const object = signObject(maintenanceRing, undefined, { magic: 'KLM', kind: 'epoch', id }, body);
-  await test.storage.delete(epochName(by.current + 1));
-  await test.storage.put(epochName(by.current + 1), object);
+  await test.storage.delete(epochAnnouncementName(by.current + 1));
+  await test.storage.put(epochAnnouncementName(by.current + 1), object);
   const { id: cluster } = clusterByName(test.store, test.ring, 'prod');
   await test.storage.delete(markerName(cluster, 'epoch', id));
   await putMarker(clusterById(test.store, maintenanceRing, cluster), 'epoch', id, words, new Date());
@@ -405,7 +415,7 @@ describe('an announcement forged with a stolen maintenance key', () => {
       createCredentialRing(issueMaintenanceCredential(test.bundle)),
       warn,
     );
-    expect(warned).toEqual([expect.stringMatching(`^${epochName(2)} .* no owner signed it`)]);
+    expect(warned).toEqual([expect.stringMatching(`^${epochAnnouncementName(2)} .* no owner signed it`)]);
   });
 
   it('blocks credentials from an earlier release until they are reissued', async () => {
@@ -417,9 +427,9 @@ describe('an announcement forged with a stolen maintenance key', () => {
       await captureErrorCode(() => requireCurrentMaintenanceKey(test.store, maintenanceRing, warn)),
     ).toBe('key.ended');
     const store = { ...test.store, warn };
-    const owner = await openOwnerKeys(store, ownerSecrets('alice'));
+    const owner = await decryptMasterKeysAsOwner(store, ownerSecrets('alice'));
     await expect(requireNewestEpoch(test.store, owner)).resolves.toBeUndefined();
-    expect(warned).toEqual([expect.stringContaining(epochName(2))]);
+    expect(warned).toEqual([expect.stringContaining(epochAnnouncementName(2))]);
     expect(await canWrite(createCredentialRing(issueWriterCredential(owner, 'prod')))).toBe(true);
   });
 
@@ -459,11 +469,11 @@ describe('an announcement forged with a stolen maintenance key', () => {
   it('does not lock owners out of a later epoch or prevent another rotation', async () => {
     const rotated = await rotateKeys(test.store, await rotateKeys(test.store, test.bundle));
     await announceLegacy(test.bundle);
-    expect(await openOwnerKeys({ ...test.store, warn }, ownerSecrets('alice'))).toEqual(rotated);
-    expect(warned).toEqual([expect.stringContaining(epochName(2))]);
+    expect(await decryptMasterKeysAsOwner({ ...test.store, warn }, ownerSecrets('alice'))).toEqual(rotated);
+    expect(warned).toEqual([expect.stringContaining(epochAnnouncementName(2))]);
     const again = await rotateKeys(test.store, rotated);
     warned.length = 0;
-    expect(await openOwnerKeys({ ...test.store, warn }, ownerSecrets('alice'))).toEqual(again);
+    expect(await decryptMasterKeysAsOwner({ ...test.store, warn }, ownerSecrets('alice'))).toEqual(again);
     expect(warned).toEqual([]);
     expect(await canWrite(createOwnerRing(test.bundle))).toBe(false);
   });
@@ -478,7 +488,7 @@ describe('an announcement forged with a stolen maintenance key', () => {
     expect(error).toMatchObject({
       code: 'key.not-announced',
       message: expect.stringContaining('it is locked') as string,
-      advice: expect.stringContaining(`Delete ${epochName(2)}`) as string,
+      advice: expect.stringContaining(`Delete ${epochAnnouncementName(2)}`) as string,
     });
   });
 });
@@ -526,15 +536,15 @@ it('a forgotten marker signed with a maintenance key of an ended epoch is ignore
     ring: createOwnerRing(addEpoch(test.bundle, rotatedAt)),
   });
   const [before, after] = [reader(new Date()), reader(new Date(Date.now() - MINUTE))];
-  expect((await readMarkers(before, 'forgotten', [REPORT])).size).toBe(1);
+  expect((await readValidMarkers(before, 'forgotten', [REPORT])).size).toBe(1);
   const refused: string[] = [];
-  const markers = await readMarkers(after, 'forgotten', [REPORT], (name) => refused.push(name));
+  const markers = await readValidMarkers(after, 'forgotten', [REPORT], (name) => refused.push(name));
   expect([markers.size, refused]).toEqual([0, [markerName(cluster.id, 'forgotten', REPORT)]]);
   // A pin only protects data, so it stays valid. It may merely look late because the store was moved.
-  expect((await readMarkers(after, 'pinned', [REPORT])).size).toBe(1);
+  expect((await readValidMarkers(after, 'pinned', [REPORT])).size).toBe(1);
   // The invalid marker does not stop the new maintenance key from writing a valid one.
   expect(await putMarker(after, 'forgotten', REPORT, {}, new Date())).toBe('created');
-  expect((await readMarkers(after, 'forgotten', [REPORT])).size).toBe(1);
+  expect((await readValidMarkers(after, 'forgotten', [REPORT])).size).toBe(1);
   expect(await putMarker(after, 'forgotten', REPORT, {}, new Date())).toBe('exists');
 });
 

@@ -1,20 +1,20 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { epochId, epochName, markerName } from '../format/object-names.ts';
+import { epochId, epochAnnouncementName, markerName } from '../format/object-names.ts';
 import { signObject } from '../objects/signed-object.ts';
 import { addEpoch, type MasterBundle } from '../keys/master-bundle.ts';
 import { KEY_FOLDER, keyFileName, formatEpochLabel, createEpochKeyFile } from '../keys/key-file.ts';
 import { clusterById } from '../cluster/cluster-folder.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { writeRootCopies } from '../open/root-file-copies.ts';
-import { putMarker, readMarkers } from '../markers/markers.ts';
+import { putMarker, readValidMarkers } from '../markers/markers.ts';
 import { putObject } from '../store/read-object.ts';
 import { type KeyFile } from '../open/open-store.ts';
 import { type Store } from '../store/store.ts';
 import {
   buildAnnouncementKind,
   buildAnnouncement,
-  isAnnounced,
+  hasNoConflictingAnnouncement,
   readAnnouncement,
   createKeyRingAtEpoch,
 } from './epoch-announcements.ts';
@@ -77,9 +77,12 @@ export async function rotateKeys(
   const keyFiles = [...((await createRemainingKeyFiles?.(rotatedBundle)) ?? []), epochFile];
   for (const keyFile of keyFiles) await storage.put(keyFile.name, keyFile.bytes, { signal });
   const isOwnAnnouncement = await writeMissingAnnouncements(store, rotatedBundle);
-  if (isOwnAnnouncement) await announceToClusters(store, rotatedBundle, now, signal);
+  if (isOwnAnnouncement) await writeEpochMarkersToClusters(store, rotatedBundle, now, signal);
   // If two owners both replaced a forged announcement, only reading it back shows which of them won.
-  if (!isOwnAnnouncement || !(await isAnnounced(store, rotatedBundle, rotatedBundle.current))) {
+  if (
+    !isOwnAnnouncement ||
+    !(await hasNoConflictingAnnouncement(store, rotatedBundle, rotatedBundle.current))
+  ) {
     for (const { name } of keyFiles) await storage.delete(name, { signal });
     throw new KlosetStoreError(
       'store.conflict',
@@ -106,24 +109,24 @@ async function writeMissingAnnouncements(store: Store, bundle: MasterBundle): Pr
     const fields = buildAnnouncement(bundle, epoch);
     const body = Buffer.from(JSON.stringify({ format: 1, ...fields }));
     const object = signObject(previousKeyRing, undefined, buildAnnouncementKind(epoch), body);
-    if ((await putObject(store, epochName(epoch), object)) === 'created') continue;
+    if ((await putObject(store, epochAnnouncementName(epoch), object)) === 'created') continue;
     const announcement = await readAnnouncement(store, previousKeyRing, epoch);
     if (announcement === undefined) continue;
     if (typeof announcement !== 'string' && announcement.isByOwner) {
-      const isOfAnother = announcement.keeperPublicKey !== fields.keeperPublicKey;
-      if (isOfAnother || announcement.begins === fields.begins) continue;
+      const announcesDifferentKeys = announcement.keeperPublicKey !== fields.keeperPublicKey;
+      if (announcesDifferentKeys || announcement.begins === fields.begins) continue;
     }
     try {
-      await store.storage.delete(epochName(epoch));
+      await store.storage.delete(epochAnnouncementName(epoch));
     } catch (error) {
       if (!isObjectError(error)) throw error;
       // An announcement from an earlier release is acceptable if it names the same keys.
-      if (await isAnnounced(store, bundle, epoch)) continue;
-      throw undeletableError(epochName(epoch), error);
+      if (await hasNoConflictingAnnouncement(store, bundle, epoch)) continue;
+      throw undeletableError(epochAnnouncementName(epoch), error);
     }
-    await putObject(store, epochName(epoch), object);
+    await putObject(store, epochAnnouncementName(epoch), object);
   }
-  return isAnnounced(store, bundle, bundle.current);
+  return hasNoConflictingAnnouncement(store, bundle, bundle.current);
 }
 
 function undeletableError(name: string, cause: Error): KlosetStoreError {
@@ -142,13 +145,13 @@ function undeletableError(name: string, cause: Error): KlosetStoreError {
  * Writes the markers of all epochs into every cluster folder, because an earlier rotation may have been
  * interrupted or may have announced another start time.
  */
-async function announceToClusters(
+async function writeEpochMarkersToClusters(
   store: Store,
   bundle: MasterBundle,
   now: Date,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const ids = await listClusterIds(store);
+  const clusterIds = await listClusterIds(store);
   const epochs = bundle.epochs.slice(1).map(({ epoch }) => {
     return {
       id: epochId(epoch),
@@ -156,15 +159,15 @@ async function announceToClusters(
       fields: buildAnnouncement(bundle, epoch),
     };
   });
-  await mapConcurrently(ids, WRITE_CONCURRENCY, async (cluster) => {
+  await mapConcurrently(clusterIds, WRITE_CONCURRENCY, async (clusterId) => {
     for (const { id, ring, fields } of epochs) {
       signal?.throwIfAborted();
-      const folder = clusterById(store, ring, cluster);
+      const folder = clusterById(store, ring, clusterId);
       if ((await putMarker(folder, 'epoch', id, { ...fields }, now)) === 'created') continue;
-      const marker = (await readMarkers(folder, 'epoch', [id])).get(id);
+      const marker = (await readValidMarkers(folder, 'epoch', [id])).get(id);
       // Ed25519 signatures are deterministic, so an equal signature means an equal announcement.
       if (marker?.['ownerSignature'] === fields.ownerSignature) continue;
-      const name = markerName(cluster, 'epoch', id);
+      const name = markerName(clusterId, 'epoch', id);
       try {
         await store.storage.delete(name, { signal });
         await putMarker(folder, 'epoch', id, { ...fields }, now);

@@ -1,13 +1,13 @@
 import { mapInOrder } from '@etcd-kloset/timing';
 import { isStorageError, type ObjectInfo, type Storage, type StorageError } from '@etcd-kloset/storage';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { epochName, KEYS_PREFIX } from '../format/object-names.ts';
+import { epochAnnouncementName, KEYS_PREFIX } from '../format/object-names.ts';
 import {
   requireKeyFileMatchesDigest,
   digestInKeyFileName,
   parseKeyFileEpoch,
   type NamedKeyFile,
-  openKeyFiles,
+  unlockNewestMasterKeys,
   type OwnerSecrets,
 } from '../keys/key-file.ts';
 import { createCredentialRing } from '../keys/credential.ts';
@@ -17,7 +17,7 @@ import { readCredentialFile } from '../keys/credential-file.ts';
 import { readIdentityFile, readPassphraseFile } from '../keys/secret-file.ts';
 import { verifyRemovalMarker, parseRemovalMarkerName } from '../keys/key-removal-marker.ts';
 import { formatUnsignedAnnouncementWarning } from './epoch-checks.ts';
-import { findNextEpochAnnouncer, requireKeysMatchAnnouncements } from './epoch-announcements.ts';
+import { findNextAnnouncementSigner, requireKeysMatchAnnouncements } from './epoch-announcements.ts';
 import { listRootFiles, writeBackRootFiles } from '../open/root-file-copies.ts';
 import { listWithinMemoryLimit, readObject } from '../store/read-object.ts';
 import { findRootCopies, isIntactRootFile, findLostRootFiles } from '../open/root-files.ts';
@@ -52,15 +52,15 @@ export async function readKeyFiles(
   onRecovered?: Store['onRecovered'],
 ): Promise<StoredKeyFile[]> {
   const listedFiles: ObjectInfo[] = [];
-  const markers = new Map<string, string>();
+  const removalMarkerNamesByDigest = new Map<string, string>();
   for await (const listedObject of listWithinMemoryLimit(storage, KEYS_PREFIX, { signal })) {
-    const removedName = parseRemovalMarkerName(listedObject.name.slice(KEYS_PREFIX.length));
-    if (removedName === undefined) listedFiles.push(listedObject);
-    else markers.set(removedName, listedObject.name);
+    const removedKeyFileDigest = parseRemovalMarkerName(listedObject.name.slice(KEYS_PREFIX.length));
+    if (removedKeyFileDigest === undefined) listedFiles.push(listedObject);
+    else removalMarkerNamesByDigest.set(removedKeyFileDigest, listedObject.name);
   }
   const readErrors: StorageError[] = [];
   const findRemovalMarker = (name: string): string | undefined =>
-    markers.get(digestInKeyFileName(name.slice(KEYS_PREFIX.length)) ?? '');
+    removalMarkerNamesByDigest.get(digestInKeyFileName(name.slice(KEYS_PREFIX.length)) ?? '');
   const loadKeyFile = async ({ name }: ObjectInfo): Promise<StoredKeyFile> => {
     try {
       const file = await readKeyFile({ storage, onRecovered }, name, signal);
@@ -71,7 +71,7 @@ export async function readKeyFiles(
     } catch (error) {
       if (!isStorageError(error) || error.retryable) throw error;
       readErrors.push(error);
-      return createEmptyKeyFile(name);
+      return createEmptyKeyFilePlaceholder(name);
     }
   };
   const filesByName = new Map<string, StoredKeyFile>();
@@ -83,7 +83,7 @@ export async function readKeyFiles(
     if (bytes > MAX_KEY_FILES_BYTES) break;
     filesByName.set(item.name, result);
   }
-  const files = listedFiles.map(({ name }) => filesByName.get(name) ?? createEmptyKeyFile(name));
+  const files = listedFiles.map(({ name }) => filesByName.get(name) ?? createEmptyKeyFilePlaceholder(name));
   if (readErrors.length > 0 && readErrors.length === files.length) throw readErrors[0]!;
   if (files.length > 0 || onRecovered === undefined) return files;
   // Owners cannot remove the last key file, so something else deleted them all. Try their older versions.
@@ -99,7 +99,7 @@ export async function readKeyFiles(
   return files;
 }
 
-function createEmptyKeyFile(name: string): NamedKeyFile {
+function createEmptyKeyFilePlaceholder(name: string): NamedKeyFile {
   return { name: name.slice(KEYS_PREFIX.length), bytes: Buffer.alloc(0) };
 }
 
@@ -110,22 +110,22 @@ async function readKeyFile(
   signal: AbortSignal | undefined,
 ): Promise<NamedKeyFile> {
   const fileName = name.slice(KEYS_PREFIX.length);
-  let original: Buffer | undefined;
+  let currentVersionBytes: Buffer | undefined;
   try {
     return await readObject(
       store,
       name,
       MAX_KEY_FILE_BYTES,
       (bytes) => {
-        original ??= bytes;
+        currentVersionBytes ??= bytes;
         requireKeyFileMatchesDigest(fileName, bytes);
         return { name: fileName, bytes };
       },
       signal,
     );
   } catch (error) {
-    if (original === undefined || !(error instanceof KlosetStoreError)) throw error;
-    return { name: fileName, bytes: original };
+    if (currentVersionBytes === undefined || !(error instanceof KlosetStoreError)) throw error;
+    return { name: fileName, bytes: currentVersionBytes };
   }
 }
 
@@ -166,9 +166,9 @@ export async function readOwnerSecrets(
  * of an ended epoch.
  *
  * @param files the store's key files, if the caller has already started reading them
- * @throws `key.removed`, the errors of {@link openKeyFiles}, and StorageError
+ * @throws `key.removed`, the errors of {@link unlockNewestMasterKeys}, and StorageError
  */
-export async function openOwnerKeys(
+export async function decryptMasterKeysAsOwner(
   store: Store,
   secrets: OwnerSecrets,
   signal?: AbortSignal,
@@ -176,7 +176,7 @@ export async function openOwnerKeys(
 ): Promise<MasterBundle> {
   const storedFiles = await files;
   const bundle = await openStoredKeyFiles(store, storedFiles, secrets, signal);
-  const announcedBy = await findNextEpochAnnouncer(store, bundle);
+  const announcedBy = await findNextAnnouncementSigner(store, bundle);
   if (announcedBy === undefined) return bundle;
   const nextEpoch = bundle.current + 1;
   const hasNextKeyFile = storedFiles.some(
@@ -184,11 +184,11 @@ export async function openOwnerKeys(
   );
   const newerBundle = hasNextKeyFile
     ? undefined
-    : await openLostKeyFiles(store, storedFiles, secrets, signal);
+    : await recoverKeysFromRootCopies(store, storedFiles, secrets, signal);
   if (newerBundle !== undefined && newerBundle.current > bundle.current) return newerBundle;
   if (announcedBy !== 'owner') {
     store.warn?.(
-      `${formatUnsignedAnnouncementWarning(epochName(nextEpoch))} If an owner did rotate the keys, first restore the key file of epoch ${nextEpoch} from a copy of the store, or ask another owner to add you again.`,
+      `${formatUnsignedAnnouncementWarning(epochAnnouncementName(nextEpoch))} If an owner did rotate the keys, first restore the key file of epoch ${nextEpoch} from a copy of the store, or ask another owner to add you again.`,
     );
     return bundle;
   }
@@ -216,8 +216,8 @@ async function openStoredKeyFiles(
   } catch (error) {
     if (!(error instanceof KlosetStoreError) || error.code === 'key.needs-owner') throw error;
     const bundle =
-      (await openRemovedKeyFiles(storedFiles, secrets, store)) ??
-      (await openLostKeyFiles(store, storedFiles, secrets, signal));
+      (await openKeyFileUnlessValidlyRemoved(storedFiles, secrets, store)) ??
+      (await recoverKeysFromRootCopies(store, storedFiles, secrets, signal));
     if (bundle === undefined) throw error;
     return bundle;
   }
@@ -233,41 +233,54 @@ async function openKeysThatMatchAnnouncements(
   files: readonly NamedKeyFile[],
   secrets: OwnerSecrets,
 ): Promise<MasterBundle> {
-  const doubtful = new Set<string>();
-  const openedBundle = await openKeyFiles(files, secrets, store.id, async (bundle, file) => {
-    try {
-      await requireKeysMatchAnnouncements(store, bundle, file);
-    } catch (error) {
-      if (error instanceof KlosetStoreError && error.context['isByOwner'] === false)
-        doubtful.add(String(error.context['object']));
-      throw error;
-    }
-  }).catch((error: unknown) => {
-    if (doubtful.size === 0) throw error;
+  const unverifiedAnnouncementNames = new Set<string>();
+  const strictlyMatchedBundle = await unlockNewestMasterKeys(
+    files,
+    secrets,
+    store.id,
+    async (bundle, file) => {
+      try {
+        await requireKeysMatchAnnouncements(store, bundle, file);
+      } catch (error) {
+        if (error instanceof KlosetStoreError && error.context['isByOwner'] === false)
+          unverifiedAnnouncementNames.add(String(error.context['object']));
+        throw error;
+      }
+    },
+  ).catch((error: unknown) => {
+    if (unverifiedAnnouncementNames.size === 0) throw error;
     return undefined;
   });
-  if (doubtful.size === 0) return openedBundle!;
-  const serializeKeys = ({ epochs }: MasterBundle, upTo: number): string =>
-    JSON.stringify(epochs.slice(0, upTo).map(({ keeperKey }) => Buffer.from(keeperKey).toString('hex')));
-  const fullBundle = await openKeyFiles(files, secrets, store.id, async (bundle, file) => {
-    await requireKeysMatchAnnouncements(store, bundle, file, 'owner');
-    const sharedEpochCount = Math.min(bundle.epochs.length, openedBundle?.epochs.length ?? 0);
-    if (
-      openedBundle !== undefined &&
-      serializeKeys(bundle, sharedEpochCount) !== serializeKeys(openedBundle, sharedEpochCount)
-    )
-      await requireKeysMatchAnnouncements(store, bundle, file);
-  });
-  if (fullBundle.current > (openedBundle?.current ?? 0))
-    for (const name of doubtful) store.warn?.(formatUnsignedAnnouncementWarning(name));
-  return fullBundle;
+  if (unverifiedAnnouncementNames.size === 0) return strictlyMatchedBundle!;
+  const serializeMaintenanceKeys = ({ epochs }: MasterBundle, epochCount: number): string =>
+    JSON.stringify(
+      epochs.slice(0, epochCount).map(({ keeperKey }) => Buffer.from(keeperKey).toString('hex')),
+    );
+  const lenientlyMatchedBundle = await unlockNewestMasterKeys(
+    files,
+    secrets,
+    store.id,
+    async (bundle, file) => {
+      await requireKeysMatchAnnouncements(store, bundle, file, 'owner');
+      const sharedEpochCount = Math.min(bundle.epochs.length, strictlyMatchedBundle?.epochs.length ?? 0);
+      if (
+        strictlyMatchedBundle !== undefined &&
+        serializeMaintenanceKeys(bundle, sharedEpochCount) !==
+          serializeMaintenanceKeys(strictlyMatchedBundle, sharedEpochCount)
+      )
+        await requireKeysMatchAnnouncements(store, bundle, file);
+    },
+  );
+  if (lenientlyMatchedBundle.current > (strictlyMatchedBundle?.current ?? 0))
+    for (const name of unverifiedAnnouncementNames) store.warn?.(formatUnsignedAnnouncementWarning(name));
+  return lenientlyMatchedBundle;
 }
 
 /**
  * Tries the key files that have a removal marker. A marker without a valid owner's signature is ignored.
  * @throws `key.removed`
  */
-async function openRemovedKeyFiles(
+async function openKeyFileUnlessValidlyRemoved(
   storedFiles: readonly StoredKeyFile[],
   secrets: OwnerSecrets,
   store: Store,
@@ -275,18 +288,18 @@ async function openRemovedKeyFiles(
   for (const { removalMarker, ...file } of storedFiles) {
     const bundle = removalMarker && (await tryOpenKeyFiles([file], secrets, store));
     if (bundle === undefined) continue;
-    const time = verifyRemovalMarker(bundle, removalMarker!);
-    if (time === undefined) return bundle;
+    const removedAt = verifyRemovalMarker(bundle, removalMarker!);
+    if (removedAt === undefined) return bundle;
     throw new KlosetStoreError(
       'key.removed',
-      `An owner removed the key file ${file.name} at ${time}. It has reappeared in the store, but is no longer accepted.`,
+      `An owner removed the key file ${file.name} at ${removedAt}. It has reappeared in the store, but is no longer accepted.`,
       { advice: 'Use the key of another owner, who can add you again with `etcd-kloset keys add`.' },
     );
   }
   return undefined;
 }
 
-async function openLostKeyFiles(
+async function recoverKeysFromRootCopies(
   store: Store,
   storedFiles: readonly StoredKeyFile[],
   secrets: OwnerSecrets,
@@ -346,12 +359,12 @@ export async function openCredentialFile(
   onWarning: (sentence: string) => void,
 ): Promise<KeyRing> {
   const ring = await readCredentialRing(file, role, onWarning);
-  requireSameStore(store, ring, file);
+  requireKeyBelongsToStore(store, ring, file);
   return ring;
 }
 
 /**
- * Reads a writer or maintenance key file before the store is open. Call {@link requireSameStore} afterwards.
+ * Reads a writer or maintenance key file before the store is open. Call {@link requireKeyBelongsToStore} afterwards.
  *
  * @throws `key.wrong-kind` for the key of another role; `key.file-failed`, `key.unreadable`,
  * `key.newer-format`
@@ -377,7 +390,7 @@ export async function readCredentialRing(
  * @param file the source of the key ring, for the error message
  * @throws `key.wrong-store` if the key ring belongs to another store
  */
-export function requireSameStore(store: Store, ring: KeyRing, file: string): void {
+export function requireKeyBelongsToStore(store: Store, ring: KeyRing, file: string): void {
   if (ring.store === store.id) return;
   throw new KlosetStoreError(
     'key.wrong-store',

@@ -1,7 +1,7 @@
 import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:crypto';
 import { type Identity, type Recipient, type Stanza } from 'age-encryption';
 import { KlosetStoreError } from '../errors.ts';
-import { AGE_SUITE, hpkeFirstMessage } from '../crypto/hpke-exporter.ts';
+import { AGE_SUITE, deriveHpkeKeyAndNonce } from '../crypto/hpke-exporter.ts';
 import { expandXWingSeed, X_WING, xWingDecapsulate } from '../crypto/x-wing.ts';
 
 /**
@@ -57,7 +57,7 @@ export function isPostQuantum(recipient: string): boolean {
  *
  * @throws `key.bad-recipient`
  */
-export async function checkRecipient(recipient: string): Promise<void> {
+export async function requireValidRecipient(recipient: string): Promise<void> {
   const { Encrypter } = await import('age-encryption');
   if (recipient.startsWith('AGE-SECRET-KEY-')) {
     throw badRecipientError('it is a secret identity, not a public key');
@@ -93,17 +93,17 @@ export function createHybridIdentity(identity: string): Identity {
     unwrapFileKey(stanzas) {
       for (const { args, body } of stanzas) {
         if (args[0] !== 'mlkem768x25519') continue;
-        const share = Buffer.from(args[1] ?? '', 'base64');
+        const encapsulation = Buffer.from(args[1] ?? '', 'base64');
         if (
           args.length !== 2 ||
-          share.length !== X_WING.encapsulationBytes ||
-          share.toString('base64').replace(/=+$/, '') !== args[1] ||
+          encapsulation.length !== X_WING.encapsulationBytes ||
+          encapsulation.toString('base64').replace(/=+$/, '') !== args[1] ||
           body.length !== FILE_KEY_BYTES + TAG_BYTES
         ) {
           // Skip the malformed stanza. The age library reports it afterwards.
           continue;
         }
-        const fileKey = unwrapHybridFileKey(xWingDecapsulate(key, share), body);
+        const fileKey = unwrapHybridFileKey(xWingDecapsulate(key, encapsulation), body);
         if (fileKey !== undefined) return fileKey;
       }
       return null;
@@ -112,7 +112,7 @@ export function createHybridIdentity(identity: string): Identity {
 }
 
 function unwrapHybridFileKey(sharedSecret: Uint8Array, body: Uint8Array): Uint8Array | undefined {
-  const { key, nonce } = hpkeFirstMessage(AGE_SUITE, sharedSecret, INFO);
+  const { key, nonce } = deriveHpkeKeyAndNonce(AGE_SUITE, sharedSecret, INFO);
   const decipher = createDecipheriv('chacha20-poly1305', key, nonce, { authTagLength: TAG_BYTES });
   decipher.setAuthTag(body.subarray(FILE_KEY_BYTES));
   const fileKey = decipher.update(body.subarray(0, FILE_KEY_BYTES));
@@ -150,7 +150,7 @@ export function createScryptRecipient(
         { authTagLength: TAG_BYTES },
       );
       const body = Buffer.concat([cipher.update(fileKey), cipher.final(), cipher.getAuthTag()]);
-      return [new StanzaClass(['scrypt', toBase64(salt), String(workFactor)], body)];
+      return [new StanzaClass(['scrypt', toUnpaddedBase64(salt), String(workFactor)], body)];
     },
   };
 }
@@ -161,7 +161,7 @@ export function createScryptIdentity(passphrase: string): Identity {
     async unwrapFileKey(stanzas) {
       const stanza = stanzas.find(({ args }) => args[0] === 'scrypt');
       if (stanza === undefined) return null;
-      const { salt, workFactor } = parseStanza(stanza, stanzas.length);
+      const { salt, workFactor } = parseScryptStanza(stanza, stanzas.length);
       const key = await deriveWrappingKey(passphrase, salt, workFactor);
       const decipher = createDecipheriv('chacha20-poly1305', key, NONCE, { authTagLength: TAG_BYTES });
       decipher.setAuthTag(stanza.body.subarray(FILE_KEY_BYTES));
@@ -177,7 +177,10 @@ export function createScryptIdentity(passphrase: string): Identity {
   };
 }
 
-function parseStanza({ args, body }: Stanza, stanzaCount: number): { salt: Uint8Array; workFactor: number } {
+function parseScryptStanza(
+  { args, body }: Stanza,
+  stanzaCount: number,
+): { salt: Uint8Array; workFactor: number } {
   const [, saltText = '', factorText = ''] = args;
   const salt = Buffer.from(saltText, 'base64');
   const workFactor = Number(factorText);
@@ -185,7 +188,7 @@ function parseStanza({ args, body }: Stanza, stanzaCount: number): { salt: Uint8
     stanzaCount !== 1 ||
     args.length !== 3 ||
     salt.length !== SALT_BYTES ||
-    toBase64(salt) !== saltText ||
+    toUnpaddedBase64(salt) !== saltText ||
     !/^[1-9][0-9]*$/.test(factorText) ||
     body.length !== FILE_KEY_BYTES + TAG_BYTES
   ) {
@@ -216,6 +219,6 @@ function deriveWrappingKey(passphrase: string, salt: Uint8Array, workFactor: num
 }
 
 /** age writes base64 without padding. */
-function toBase64(bytes: Uint8Array): string {
+function toUnpaddedBase64(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('base64').replace(/=+$/, '');
 }

@@ -3,7 +3,7 @@ import { KlosetStoreError } from '../errors.ts';
 import { KEY_BYTES } from '../crypto/object-context.ts';
 import { X_WING } from '../crypto/x-wing.ts';
 import { type Credential, type MaintenanceCredential, type WriterCredential } from './credential.ts';
-import { toBase64url, requireEpochs, requireFormat } from './master-bundle.ts';
+import { toBase64url, requireEpochsInOrder, requireSupportedKeyFormat } from './master-bundle.ts';
 import { type KeyRole } from './key-ring.ts';
 import { peekSecretFile, readSecretFile, writeSecretFile } from './secret-file.ts';
 import { type Fields, parseFields, unreadableKeyError } from './json-fields.ts';
@@ -62,14 +62,14 @@ export function parseCredential(text: string, name: string): Credential {
     throw unreadableKeyError(`The key file ${name}`, 'the key is truncated or contains invalid characters');
   }
   const [, kind, format, payload] = match;
-  requireFormat(Number(format), `The key file ${name}`);
+  requireSupportedKeyFormat(Number(format), `The key file ${name}`);
   const description = `The ${kind === 'WRITER' ? 'writer' : 'maintenance'} key in ${name}`;
   const fields = parseFields(
     verifyAndExtractJson(Buffer.from(payload!, 'base64url'), description),
     description,
   );
   const credential = kind === 'WRITER' ? parseWriterCredential(fields) : parseMaintenanceCredential(fields);
-  requireEpochs(credential, description);
+  requireEpochsInOrder(credential, description);
   return credential;
 }
 

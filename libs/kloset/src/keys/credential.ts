@@ -68,23 +68,23 @@ export function issueWriterCredential(
   now: Date = new Date(),
 ): WriterCredential {
   const { store, nameKey, current } = bundle;
-  const owner = createOwnerRing(bundle);
+  const ownerRing = createOwnerRing(bundle);
   const cluster =
-    clusterName === undefined ? undefined : { id: owner.clusterIdOf(clusterName), name: clusterName };
+    clusterName === undefined ? undefined : { id: ownerRing.clusterIdOf(clusterName), name: clusterName };
   return {
     role: 'writer',
     store,
     issued: now.toISOString(),
     reach: cluster === undefined ? { to: 'store', nameKey } : { to: 'cluster', ...cluster },
-    announcingPublicKey: owner.announcingPublicKey(),
+    announcingPublicKey: ownerRing.announcingPublicKey(),
     current,
     epochs: bundle.epochs.map(({ epoch, created, metadataKey, idKey }) => ({
       epoch,
       created,
-      dataPublicKey: owner.dataPublicKey(epoch),
-      metadataKey: cluster === undefined ? metadataKey : owner.metadataKey(cluster.id, epoch),
-      idKey: cluster === undefined ? idKey : owner.idKey(cluster.id, epoch),
-      keeperPublicKey: owner.keeperPublicKey(epoch),
+      dataPublicKey: ownerRing.dataPublicKey(epoch),
+      metadataKey: cluster === undefined ? metadataKey : ownerRing.metadataKey(cluster.id, epoch),
+      idKey: cluster === undefined ? idKey : ownerRing.idKey(cluster.id, epoch),
+      keeperPublicKey: ownerRing.keeperPublicKey(epoch),
     })),
   };
 }
@@ -125,7 +125,9 @@ function createWriterRing({ store, reach, current, epochs, announcingPublicKey }
     announcingPublicKey: () => announcingPublicKey,
     clusterOnly: reach.to === 'cluster' ? { id: reach.id, name: reach.name } : undefined,
     clusterIdOf: (name) =>
-      reach.to === 'cluster' ? requireSameCluster(reach, name) : deriveClusterId(reach.nameKey, store, name),
+      reach.to === 'cluster'
+        ? getClusterIdOrRejectOtherName(reach, name)
+        : deriveClusterId(reach.nameKey, store, name),
     epochs: epochs.map((keys) => ({
       epoch: keys.epoch,
       created: keys.created,
@@ -160,7 +162,7 @@ function createMaintenanceRing({
   });
 }
 
-function requireSameCluster(cluster: ClusterRef, name: string): string {
+function getClusterIdOrRejectOtherName(cluster: ClusterRef, name: string): string {
   if (name === cluster.name) return cluster.id;
   throw new KlosetStoreError(
     'key.wrong-cluster',

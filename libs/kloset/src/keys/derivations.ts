@@ -73,6 +73,9 @@ export function deriveNextEpochPassphrase(storeSecret: Uint8Array, dataPrivateKe
  * Derives the Ed25519 key with which an epoch's owners announce the next epoch. No credential contains its
  * inputs, so a stolen credential cannot end an epoch.
  */
-export function deriveAnnouncingKey(storeSecret: Uint8Array, dataPrivateKey: Uint8Array): Uint8Array {
+export function deriveAnnouncementSigningKey(
+  storeSecret: Uint8Array,
+  dataPrivateKey: Uint8Array,
+): Uint8Array {
   return deriveKey(storeSecret, 'announcing-key', [], dataPrivateKey);
 }

@@ -9,7 +9,7 @@ import {
   parseKeyFileLabel,
   type NamedKeyFile,
   decryptMasterKeys,
-  openKeyFiles,
+  unlockNewestMasterKeys,
   type OwnerSecrets,
   encryptMasterKeys,
 } from './key-file.ts';
@@ -179,53 +179,63 @@ describe('the key files of a store', () => {
       secrets({ identities: [classic.identity] }),
       secrets({ passphrases: ['correct horse'] }),
     ]) {
-      expect(await openKeyFiles(files, given, bundle.store)).toEqual(bundle);
+      expect(await unlockNewestMasterKeys(files, given, bundle.store)).toEqual(bundle);
     }
   });
 
   it('ask for a key when none is given', async () => {
-    const error = await refusal(openKeyFiles(files, secrets({}), bundle.store));
+    const error = await refusal(unlockNewestMasterKeys(files, secrets({}), bundle.store));
     expect(error.code).toBe('key.needs-owner');
     expect(error.advice).toMatch(/--key-file or --passphrase-file/);
   });
 
   it('are all named in the error if the secret is wrong', async () => {
     const wrong = secrets({ identities: [(await generateIdentity()).identity] });
-    const error = await refusal(openKeyFiles(files, wrong, bundle.store));
+    const error = await refusal(unlockNewestMasterKeys(files, wrong, bundle.store));
     expect(error.code).toBe('key.wrong-identity');
     for (const { name } of files) expect(error.message).toContain(name);
-    const passphrase = await refusal(openKeyFiles(files, secrets({ passphrases: ['no'] }), bundle.store));
+    const passphrase = await refusal(
+      unlockNewestMasterKeys(files, secrets({ passphrases: ['no'] }), bundle.store),
+    );
     expect(passphrase.code).toBe('key.wrong-passphrase');
   });
 
   it('skip a damaged file, and report it only if no other file opens', async () => {
     const corruptFile = { name: byClassic.name, bytes: Uint8Array.from(byClassic.bytes).fill(0, 50, 60) };
     const good = secrets({ identities: [classic.identity, hybrid.identity] });
-    expect(await openKeyFiles([corruptFile, byHybrid], good, bundle.store)).toEqual(bundle);
+    expect(await unlockNewestMasterKeys([corruptFile, byHybrid], good, bundle.store)).toEqual(bundle);
 
     const only = secrets({ identities: [classic.identity] });
-    const error = await refusal(openKeyFiles([corruptFile, byHybrid], only, bundle.store));
+    const error = await refusal(unlockNewestMasterKeys([corruptFile, byHybrid], only, bundle.store));
     expect(error.code).toBe('key.wrong-identity');
     expect(error.message).toContain(`${corruptFile.name} is damaged`);
-    expect((await refusal(openKeyFiles([corruptFile], only, bundle.store))).code).toBe('object.rotten');
+    expect((await refusal(unlockNewestMasterKeys([corruptFile], only, bundle.store))).code).toBe(
+      'object.rotten',
+    );
   });
 
   it('reject a file from another store, or skip it if a valid file exists', async () => {
     const planted = await fileFor('planted', { recipient: hybrid.recipient }, createMasterBundle());
     const given = secrets({ identities: [hybrid.identity] });
-    expect((await refusal(openKeyFiles([planted], given, bundle.store))).code).toBe('key.wrong-store');
-    expect(await openKeyFiles([planted, byHybrid], given, bundle.store)).toEqual(bundle);
+    expect((await refusal(unlockNewestMasterKeys([planted], given, bundle.store))).code).toBe(
+      'key.wrong-store',
+    );
+    expect(await unlockNewestMasterKeys([planted, byHybrid], given, bundle.store)).toEqual(bundle);
   });
 
   it('reject a file forged with only the store id', async () => {
     const forged = { ...createMasterBundle(), store: bundle.store };
     const planted = await fileFor('planted', { recipient: hybrid.recipient }, forged);
-    const opening = openKeyFiles([planted], secrets({ identities: [hybrid.identity] }), bundle.store);
+    const opening = unlockNewestMasterKeys(
+      [planted],
+      secrets({ identities: [hybrid.identity] }),
+      bundle.store,
+    );
     expect((await refusal(opening)).code).toBe('key.wrong-store');
   });
 
   it('report that there is no key file', async () => {
-    const opening = openKeyFiles([], secrets({ identities: [hybrid.identity] }), bundle.store);
+    const opening = unlockNewestMasterKeys([], secrets({ identities: [hybrid.identity] }), bundle.store);
     expect((await refusal(opening)).message).toMatch(/no key file/);
   });
 });

@@ -4,7 +4,7 @@ import { type Identity } from 'age-encryption';
 import { isKlosetError, findPasteMistakes } from '@etcd-kloset/errors';
 import { KlosetStoreError, joinWithAnd } from '../errors.ts';
 import {
-  checkRecipient,
+  requireValidRecipient,
   DEFAULT_WORK_FACTOR,
   createHybridIdentity,
   isHybridIdentity,
@@ -51,7 +51,7 @@ export async function encryptMasterKeys(bundle: MasterBundle, keyFor: KeyFileFor
   const { Encrypter, Stanza } = await import('age-encryption');
   const encrypter = new Encrypter();
   if ('recipient' in keyFor) {
-    await checkRecipient(keyFor.recipient);
+    await requireValidRecipient(keyFor.recipient);
     encrypter.addRecipient(keyFor.recipient);
   } else {
     const { passphrase, workFactor = DEFAULT_WORK_FACTOR } = keyFor;
@@ -93,12 +93,13 @@ export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecret
   if (usesPassphrase) {
     // Try all normalization forms. Depending on the system, ü is typed as one character or as u plus an
     // accent.
-    const forms = secrets.passphrases.flatMap((passphrase) => [
+    const passphraseVariants = secrets.passphrases.flatMap((passphrase) => [
       passphrase,
       passphrase.normalize('NFC'),
       passphrase.normalize('NFD'),
     ]);
-    for (const passphrase of new Set(forms)) decrypter.addIdentity(createScryptIdentity(passphrase));
+    for (const passphrase of new Set(passphraseVariants))
+      decrypter.addIdentity(createScryptIdentity(passphrase));
   } else {
     for (const [index, identity] of secrets.identities.entries()) {
       try {
@@ -141,12 +142,12 @@ const EPOCH_WORK_FACTOR = 4;
 /**
  * Creates the key file of a new epoch, which contains the keys of all epochs so far.
  *
- * @param to the owners of this bundle's current epoch can open the file. To revoke owners, pass `bundle`
+ * @param recipientBundle the owners of this bundle's current epoch can open the file. To revoke owners, pass `bundle`
  * itself: the file then only shows by its name that the epoch exists
  */
-export function createEpochKeyFile(bundle: MasterBundle, to: MasterBundle): Promise<Uint8Array> {
+export function createEpochKeyFile(bundle: MasterBundle, recipientBundle: MasterBundle): Promise<Uint8Array> {
   return encryptMasterKeys(bundle, {
-    passphrase: derivePassphraseForNextEpoch(to),
+    passphrase: derivePassphraseForNextEpoch(recipientBundle),
     workFactor: EPOCH_WORK_FACTOR,
   });
 }
@@ -159,34 +160,34 @@ function derivePassphraseForNextEpoch({ storeSecret, epochs }: MasterBundle): st
  * Returns the newest master keys that the secrets can reach. It opens a matching key file, and then follows
  * the chain of epoch key files.
  *
- * @param store the store id from `kloset.json`
+ * @param storeId the store id from `kloset.json`
  * @param verify throws for keys that may be forged
  * @throws `key.needs-owner` without secrets; `key.wrong-store` for keys of another store;
  * `key.wrong-passphrase` or `key.wrong-identity` if no file opens; otherwise the error of a damaged file
  */
-export async function openKeyFiles(
+export async function unlockNewestMasterKeys(
   files: readonly NamedKeyFile[],
   secrets: OwnerSecrets,
-  store: string,
+  storeId: string,
   verify: (bundle: MasterBundle, file: string) => Promise<void> = () => Promise.resolve(),
 ): Promise<MasterBundle> {
   if (secrets.identities.length + secrets.passphrases.length === 0) throw needsOwnerError();
   const epochFiles = files.filter(({ name }) => parseKeyFileEpoch(name) !== undefined);
   const newestEpoch = Math.max(1, ...epochFiles.map(({ name }) => parseKeyFileEpoch(name)!));
-  const refusals = new Map<NamedKeyFile, KlosetStoreError>();
+  const errorsByFile = new Map<NamedKeyFile, KlosetStoreError>();
   const tryOpenKeyFile = async (
     file: NamedKeyFile,
     ownerSecrets: OwnerSecrets,
   ): Promise<MasterBundle | undefined> => {
     try {
       const bundle = await decryptMasterKeys(file, ownerSecrets);
-      if (bundle.store !== store) throw wrongStoreError(file, bundle.store, store);
+      if (bundle.store !== storeId) throw wrongStoreError(file, bundle.store, storeId);
       await verify(bundle, file.name);
       return bundle;
     } catch (error) {
       // Another file may open. The errors are reported below only if none does.
       if (!(error instanceof KlosetStoreError)) throw error;
-      refusals.set(file, error);
+      errorsByFile.set(file, error);
       return undefined;
     }
   };
@@ -196,22 +197,22 @@ export async function openKeyFiles(
     let bundle = await tryOpenKeyFile(file, secrets);
     while (bundle !== undefined) {
       if (newestBundle === undefined || bundle.current > newestBundle.current) newestBundle = bundle;
-      bundle = await openNextEpoch(bundle, epochFiles, tryOpenKeyFile);
+      bundle = await decryptNextEpochKeys(bundle, epochFiles, tryOpenKeyFile);
     }
     // Keep searching until the newest epoch is reached. An owner may have both an outdated key file and a
     // newer one.
     if (newestBundle !== undefined && newestBundle.current >= newestEpoch) return newestBundle;
   }
   if (newestBundle !== undefined) return newestBundle;
-  const ownerRefusals = new Map([...refusals].filter(([file]) => !epochFiles.includes(file)));
-  throw noKeyFileOpensError(ownerRefusals.size === 0 ? refusals : ownerRefusals, secrets);
+  const ownerFileErrors = new Map([...errorsByFile].filter(([file]) => !epochFiles.includes(file)));
+  throw noKeyFileOpensError(ownerFileErrors.size === 0 ? errorsByFile : ownerFileErrors, secrets);
 }
 
 /**
  * Opens the next epoch's key file with the keys in `bundle`. Returns undefined if there is none or its owners
  * were revoked.
  */
-async function openNextEpoch(
+async function decryptNextEpochKeys(
   bundle: MasterBundle,
   epochFiles: readonly NamedKeyFile[],
   open: (file: NamedKeyFile, ownerSecrets: OwnerSecrets) => Promise<MasterBundle | undefined>,
@@ -226,17 +227,17 @@ async function openNextEpoch(
 }
 
 function noKeyFileOpensError(
-  refusals: ReadonlyMap<NamedKeyFile, KlosetStoreError>,
+  errorsByFile: ReadonlyMap<NamedKeyFile, KlosetStoreError>,
   secrets: OwnerSecrets,
 ): KlosetStoreError {
-  const errors = [...refusals.values()];
+  const errors = [...errorsByFile.values()];
   const errorAfterOpening = errors.find(
     ({ code }) => !WRONG_SECRET_CODES.has(code) && !DAMAGED_CODES.has(code),
   );
   if (errorAfterOpening !== undefined) return errorAfterOpening;
   const damageErrors = errors.filter(({ code }) => DAMAGED_CODES.has(code));
   if (damageErrors.length > 0 && damageErrors.length === errors.length) return damageErrors[0]!;
-  const intactFiles = [...refusals]
+  const intactFiles = [...errorsByFile]
     .filter(([, { code }]) => WRONG_SECRET_CODES.has(code))
     .map(([file]) => file);
   return wrongSecretError(intactFiles, secrets.identities.length === 0, secrets, damageErrors);
@@ -278,12 +279,12 @@ function formatWrongSecretAdvice(files: readonly NamedKeyFile[], secrets: OwnerS
   if (kinds.every((kind) => kind === 'passphrase') && secrets.passphrases.length === 0) {
     return 'These key files are for passphrases: give --passphrase-file.';
   }
-  const signs = [...new Set(secrets.passphrases.flatMap(findPasteMistakes))];
+  const pasteMistakes = [...new Set(secrets.passphrases.flatMap(findPasteMistakes))];
   return [
     'Make sure that it is the right one for this store.',
-    ...(signs.length === 0
+    ...(pasteMistakes.length === 0
       ? []
-      : [`The passphrase is used exactly as it is in its file; it ${joinWithAnd(signs)}.`]),
+      : [`The passphrase is used exactly as it is in its file; it ${joinWithAnd(pasteMistakes)}.`]),
   ].join(' ');
 }
 

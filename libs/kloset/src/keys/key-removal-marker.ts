@@ -28,13 +28,13 @@ export function parseRemovalMarkerName(name: string): string | undefined {
 /**
  * Filters out removal markers and the key files that they refer to.
  *
- * @param markedNames the names to search for markers. Default: `names`
+ * @param possibleMarkerNames the names to search for markers. Default: `names`
  */
-export function withoutRemovedKeyFiles(names: readonly string[], markedNames = names): string[] {
-  const removedNames = new Set(markedNames.flatMap((name) => parseRemovalMarkerName(name) ?? []));
+export function withoutRemovedKeyFiles(names: readonly string[], possibleMarkerNames = names): string[] {
+  const removedDigests = new Set(possibleMarkerNames.flatMap((name) => parseRemovalMarkerName(name) ?? []));
   return names.filter(
     (name) =>
-      parseRemovalMarkerName(name) === undefined && !removedNames.has(digestInKeyFileName(name) ?? ''),
+      parseRemovalMarkerName(name) === undefined && !removedDigests.has(digestInKeyFileName(name) ?? ''),
   );
 }
 
@@ -45,17 +45,17 @@ export async function createRemovalMarker(
   now: Date,
 ): Promise<NamedKeyFile> {
   const { Encrypter, Stanza } = await import('age-encryption');
-  const digits = digestInKeyFileName(name)!;
+  const keyFileDigest = digestInKeyFileName(name)!;
   const time = now.toISOString();
   const signature = signInContext(
-    deriveRemovalKey(bundle),
-    buildRemovalContext(bundle, digits),
+    deriveRemovalSigningKey(bundle),
+    buildRemovalSignatureContext(bundle, keyFileDigest),
     Buffer.from(time),
   );
   const encrypter = new Encrypter();
-  encrypter.addRecipient({ wrapFileKey: () => [new Stanza([STANZA, digits, time], signature)] });
+  encrypter.addRecipient({ wrapFileKey: () => [new Stanza([STANZA, keyFileDigest, time], signature)] });
   const bytes = await encrypter.encrypt('');
-  return { name: keyFileName(`removed.${digits}`, bytes), bytes };
+  return { name: keyFileName(`removed.${keyFileDigest}`, bytes), bytes };
 }
 
 /**
@@ -65,15 +65,19 @@ export async function createRemovalMarker(
  */
 export function verifyRemovalMarker(bundle: MasterBundle, { name, bytes }: NamedKeyFile): string | undefined {
   const header = Buffer.from(bytes).toString('latin1');
-  const [, digits, time, body = ''] =
+  const [, keyFileDigest, time, body = ''] =
     /\n-> kloset-removed ([0-9a-f]{16}) (\S{1,40})\n([A-Za-z0-9+/\n]*)\n--- /.exec(header) ?? [];
   const signature = Buffer.from(body.replaceAll('\n', ''), 'base64');
-  if (time === undefined || digits !== parseRemovalMarkerName(name) || signature.length !== SIGNATURE_BYTES) {
+  if (
+    time === undefined ||
+    keyFileDigest !== parseRemovalMarkerName(name) ||
+    signature.length !== SIGNATURE_BYTES
+  ) {
     return undefined;
   }
   try {
-    const key = deriveSigningPublicKey(deriveRemovalKey(bundle));
-    verifySignature(key, buildRemovalContext(bundle, digits!), Buffer.from(time), signature);
+    const key = deriveSigningPublicKey(deriveRemovalSigningKey(bundle));
+    verifySignature(key, buildRemovalSignatureContext(bundle, keyFileDigest!), Buffer.from(time), signature);
     return time;
   } catch (error) {
     if (error instanceof KlosetStoreError) return undefined;
@@ -85,10 +89,10 @@ export function verifyRemovalMarker(bundle: MasterBundle, { name, bytes }: Named
  * The signing key is derived from the store secret, which no writer or maintenance key contains. Only owners can
  * therefore remove key files.
  */
-function deriveRemovalKey({ storeSecret }: MasterBundle): Uint8Array {
+function deriveRemovalSigningKey({ storeSecret }: MasterBundle): Uint8Array {
   return deriveKey(storeSecret, 'owner-signature');
 }
 
-function buildRemovalContext({ store }: MasterBundle, digits: string): ObjectContext {
-  return { format: 1, store, kind: 'removed-key', id: digits, epoch: 0 };
+function buildRemovalSignatureContext({ store }: MasterBundle, keyFileDigest: string): ObjectContext {
+  return { format: 1, store, kind: 'removed-key', id: keyFileDigest, epoch: 0 };
 }

@@ -87,7 +87,7 @@ export function createKeyRing(keys: HeldKeys): KeyRing {
     if (key === undefined) derivedKeys.set(name, (key = make()));
     return key;
   };
-  const requireCluster = (cluster: string | undefined): void => {
+  const requireClusterAccess = (cluster: string | undefined): void => {
     if (keys.clusterOnly !== undefined && cluster !== keys.clusterOnly.id)
       throw wrongClusterError(keys, cluster);
   };
@@ -100,12 +100,12 @@ export function createKeyRing(keys: HeldKeys): KeyRing {
     epochs: keys.epochs.map(({ epoch, created }) => ({ epoch, created })),
     clusterIdOf: keys.clusterIdOf,
     metadataKey(cluster, epoch) {
-      requireCluster(cluster);
+      requireClusterAccess(cluster);
       const { metadataKey } = requireEpochKeys(epoch);
       return memoize(`metadata ${epoch} ${cluster ?? ''}`, () => metadataKey(cluster));
     },
     idKey(cluster, epoch) {
-      requireCluster(cluster);
+      requireClusterAccess(cluster);
       const idKey = requireEpochKeys(epoch).idKey ?? throwError(needsWriterError(keys));
       return memoize(`id ${epoch} ${cluster ?? ''}`, () => idKey(cluster));
     },
@@ -162,11 +162,11 @@ function needsMaintenanceKeyError({ role }: HeldKeys): KlosetStoreError {
   );
 }
 
-function wrongClusterError({ clusterOnly, role }: HeldKeys, cluster: string | undefined): KlosetStoreError {
+function wrongClusterError({ clusterOnly, role }: HeldKeys, clusterId: string | undefined): KlosetStoreError {
   return new KlosetStoreError(
     'key.wrong-cluster',
     `This ${describeRole(role)} key is valid only for the cluster ${JSON.stringify(clusterOnly?.name)}, not for ` +
-      (cluster === undefined ? 'the store as a whole.' : `the one with the id ${cluster}.`),
+      (clusterId === undefined ? 'the store as a whole.' : `the one with the id ${clusterId}.`),
     { advice: "Ask the store's owner for a writer key of that cluster." },
   );
 }
@@ -193,16 +193,19 @@ interface MacKey {
 }
 
 /**
- * Computes a MAC that proves that a holder of a store key wrote `words`. Use it for data in shared places
+ * Computes a MAC that proves that a holder of a store key wrote `messageParts`. Use it for data in shared places
  * such as Redis.
  *
  * @returns 43 base64url characters
  * @throws KlosetStoreError `key.epoch`, `key.wrong-cluster`
  */
-export function computeMac({ ring, cluster, epoch, purpose }: MacKey, words: readonly unknown[]): string {
+export function computeMac(
+  { ring, cluster, epoch, purpose }: MacKey,
+  messageParts: readonly unknown[],
+): string {
   const key = hkdfSync('sha256', ring.metadataKey(cluster, epoch), '', purpose, KEY_BYTES);
   return createHmac('sha256', Buffer.from(key))
-    .update(JSON.stringify([ring.store, ...words]))
+    .update(JSON.stringify([ring.store, ...messageParts]))
     .digest('base64url');
 }
 

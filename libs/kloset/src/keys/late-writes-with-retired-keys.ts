@@ -38,7 +38,7 @@ export function arrivedAfterEpochEnd(
  * @param arrivedAt when it was written, by the store's clock
  * @returns undefined if the record arrived in time
  */
-export function detectLateArrival(
+export function classifyRetiredKeyWrite(
   ring: Pick<KeyRing, 'epochs'>,
   epoch: number,
   id: string,
@@ -62,27 +62,27 @@ interface TimelySnapshots {
  *
  * @param ids sorted
  */
-export async function dropLateSnapshots(
+export async function excludeRetiredKeySnapshots(
   ids: readonly string[],
   classify: (id: string) => Promise<LateArrival | undefined>,
 ): Promise<TimelySnapshots> {
-  let backdatedCount = 0;
+  let backdatedEndIndex = 0;
   for (let end = ids.length; end > 0; end--) {
     const lateArrival = await classify(ids[end - 1]!);
     if (lateArrival === undefined) return limitEligibleSnapshots(ids, end, (each) => each === undefined);
-    if (lateArrival === 'backdated') backdatedCount ||= end;
+    if (lateArrival === 'backdated') backdatedEndIndex ||= end;
   }
-  return limitEligibleSnapshots(ids, backdatedCount, (each) => each !== 'after');
+  return limitEligibleSnapshots(ids, backdatedEndIndex, (each) => each !== 'after');
 }
 
 function limitEligibleSnapshots(
   ids: readonly string[],
   end: number,
-  counts: TimelySnapshots['counts'],
+  isEligible: TimelySnapshots['counts'],
 ): TimelySnapshots {
-  const uncertainty =
+  const warning =
     end === ids.length || end === 0
       ? undefined
       : `${ids.at(-1)!} was written with retired keys: the latest snapshot is ${ids[end - 1]!}`;
-  return { ids: ids.slice(0, end), counts, doubt: uncertainty };
+  return { ids: ids.slice(0, end), counts: isEligible, doubt: warning };
 }

@@ -2,7 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { KlosetStoreError } from '../errors.ts';
 import { KEY_BYTES } from '../crypto/object-context.ts';
 import { generateXWingSeed, X_WING, deriveXWingPublicKey } from '../crypto/x-wing.ts';
-import { deriveAnnouncingKey, deriveClusterId, deriveClusterKey, deriveStoreId } from './derivations.ts';
+import {
+  deriveAnnouncementSigningKey,
+  deriveClusterId,
+  deriveClusterKey,
+  deriveStoreId,
+} from './derivations.ts';
 import { type Fields, parseFields, unreadableKeyError } from './json-fields.ts';
 import { deriveSigningPublicKey } from '../crypto/signature.ts';
 import { createKeyRing, type KeyRing } from './key-ring.ts';
@@ -74,7 +79,7 @@ export function createOwnerRing({ store, storeSecret, nameKey, current, epochs }
     role: 'owner',
     current,
     announcingPublicKey: () =>
-      deriveSigningPublicKey(deriveAnnouncingKey(storeSecret, epochs.at(-1)!.dataPrivateKey)),
+      deriveSigningPublicKey(deriveAnnouncementSigningKey(storeSecret, epochs.at(-1)!.dataPrivateKey)),
     clusterIdOf: (name) => deriveClusterId(nameKey, store, name),
     epochs: epochs.map((keys) => ({
       epoch: keys.epoch,
@@ -126,7 +131,7 @@ export function parseMasterBundle(json: Uint8Array, name: string): MasterBundle 
       },
     );
   }
-  requireFormat(fields.count('format'), `The key file ${name}`);
+  requireSupportedKeyFormat(fields.count('format'), `The key file ${name}`);
   const bundle = {
     store: fields.id('store'),
     storeSecret: fields.bytes('storeSecret', KEY_BYTES),
@@ -134,7 +139,7 @@ export function parseMasterBundle(json: Uint8Array, name: string): MasterBundle 
     current: fields.count('current'),
     epochs: fields.list('epochs').map(parseEpoch),
   };
-  requireEpochs(bundle, description);
+  requireEpochsInOrder(bundle, description);
   if (deriveStoreId(bundle.storeSecret) !== bundle.store) {
     throw new KlosetStoreError(
       'key.wrong-store',
@@ -159,7 +164,7 @@ function parseEpoch(fields: Fields): MasterEpoch {
 }
 
 /** @throws `key.newer-format` */
-export function requireFormat(format: number, description: string): void {
+export function requireSupportedKeyFormat(format: number, description: string): void {
   if (format <= FORMAT) return;
   throw new KlosetStoreError(
     'key.newer-format',
@@ -171,7 +176,7 @@ export function requireFormat(format: number, description: string): void {
 }
 
 /** Verifies that the epochs ascend and that the last one is the current one. */
-export function requireEpochs(
+export function requireEpochsInOrder(
   keys: { current: number; epochs: readonly { epoch: number }[] },
   description: string,
 ): void {

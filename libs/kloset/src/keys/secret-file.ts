@@ -17,17 +17,17 @@ interface SecretText {
 const peekedPipes = new Map<string, SecretText>();
 
 /** Secrets that exist only in memory, keyed by the placeholder that callers use as their file name. */
-const providedSecrets = new Map<string, SecretText>();
+const inMemorySecrets = new Map<string, SecretText>();
 
 /** Makes {@link readSecretFile} return this text for a name, for as long as the process runs. */
-export function provideSecretFile(name: string, text: string): void {
-  providedSecrets.set(name, { text, warnings: [] });
+export function registerInMemorySecret(name: string, text: string): void {
+  inMemorySecrets.set(name, { text, warnings: [] });
 }
 
 /** Reads a secret file so that {@link readSecretFile} can read it again afterwards, even if it is a pipe. */
 export async function peekSecretFile(file: string, description: string): Promise<string> {
   const secret = await readSecretFile(file, description);
-  if (!providedSecrets.has(file) && !(await stat(file)).isFile()) peekedPipes.set(file, secret);
+  if (!inMemorySecrets.has(file) && !(await stat(file)).isFile()) peekedPipes.set(file, secret);
   return secret.text;
 }
 
@@ -44,7 +44,7 @@ export async function readSecretFile(
   description: string,
   options?: DecodeOptions & { readonly isPhrase?: boolean },
 ): Promise<SecretText> {
-  const cachedSecret = providedSecrets.get(file) ?? peekedPipes.get(file);
+  const cachedSecret = inMemorySecrets.get(file) ?? peekedPipes.get(file);
   if (cachedSecret !== undefined) {
     peekedPipes.delete(file);
     return cachedSecret;
@@ -55,14 +55,14 @@ export async function readSecretFile(
     const handle = await open(file, 'r');
     try {
       const stats = await handle.stat();
-      if (stats.isFile() && !isSharedByRoot(stats)) mode = stats.mode & 0o777;
+      if (stats.isFile() && !hasMountedSecretPermissions(stats)) mode = stats.mode & 0o777;
       bytes = await readUpTo(handle, MAX_FILE_BYTES + 1);
     } finally {
       await handle.close();
     }
   } catch (error) {
-    if (isNotFound(error) && mayBeSecret(file, options?.isPhrase === true))
-      throw possibleSecretError(description);
+    if (isNotFound(error) && mayBeSecretInsteadOfPath(file, options?.isPhrase === true))
+      throw redactedFileNotFoundError(description);
     throw fileFailedError(
       `The ${description} ${file} cannot be read`,
       error,
@@ -73,8 +73,10 @@ export async function readSecretFile(
   const text = decodeText(bytes, options);
   if (text === undefined) {
     // An age file starts with a text line, even if the rest is binary.
-    const isOfAge = Buffer.from(bytes.subarray(0, 100)).toString('latin1').startsWith('age-encryption.org/');
-    const reason = isOfAge
+    const isAgeEncrypted = Buffer.from(bytes.subarray(0, 100))
+      .toString('latin1')
+      .startsWith('age-encryption.org/');
+    const reason = isAgeEncrypted
       ? 'it is itself encrypted: decrypt it with `age -d` first'
       : 'it is not UTF-8 text';
     throw unreadableFileError(file, description, reason);
@@ -147,7 +149,7 @@ async function readUpTo(handle: FileHandle, limit: number): Promise<Uint8Array> 
 }
 
 /** Kubernetes mounts Secrets like this: root owns the file, and the unprivileged process reads it through its group. */
-function isSharedByRoot({ uid, mode }: Stats): boolean {
+function hasMountedSecretPermissions({ uid, mode }: Stats): boolean {
   return uid === 0 && process.geteuid?.() !== 0 && (mode & 0o037) === 0;
 }
 
@@ -165,14 +167,14 @@ function isNotFound(error: unknown): boolean {
  * Whether a nonexistent "file name" might be the secret itself. An absolute path into an existing folder is
  * not.
  */
-function mayBeSecret(file: string, isPhrase: boolean): boolean {
+function mayBeSecretInsteadOfPath(file: string, isPhrase: boolean): boolean {
   if (/AGE-SECRET-KEY-|ETCD-KLOSET-(WRITER|KEEPER)-KEY-/.test(file)) return true;
   const { root } = path.parse(file);
   const [firstPart, ...otherParts] = file.slice(root.length).split(path.sep);
   return isPhrase && !(root !== '' && otherParts.length > 0 && existsSync(path.join(root, firstPart!)));
 }
 
-function possibleSecretError(description: string): KlosetStoreError {
+function redactedFileNotFoundError(description: string): KlosetStoreError {
   return new KlosetStoreError(
     'key.file-failed',
     `The ${description} cannot be read: there is no file of that name.`,
@@ -316,9 +318,12 @@ export async function writeIdentityFile(
   );
 }
 
-function notAnIdentityError(file: string, number: number, line: string): KlosetStoreError {
+function notAnIdentityError(file: string, lineNumber: number, line: string): KlosetStoreError {
   const mistake = COMMON_MISTAKES.find(([beginning]) => beginning.test(line));
-  return unusableIdentityError(file, mistake?.[1] ?? `line ${number} is neither an identity nor a comment`);
+  return unusableIdentityError(
+    file,
+    mistake?.[1] ?? `line ${lineNumber} is neither an identity nor a comment`,
+  );
 }
 
 function unusableIdentityError(file: string, reason: string): KlosetStoreError {

@@ -3,7 +3,7 @@ import { appendFile, chmod, mkdtemp, readFile, rm, stat, writeFile } from 'node:
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { needs } from '@etcd-kloset/testing';
-import { checkRecipient, isPostQuantum } from './age.ts';
+import { requireValidRecipient, isPostQuantum } from './age.ts';
 import { generateIdentity, readIdentityFile, readPassphraseFile, writeIdentityFile } from './secret-file.ts';
 
 let folder: string;
@@ -141,8 +141,8 @@ describe('a recipient', () => {
     const [hybrid, classic] = [await generateIdentity(), await generateIdentity('x25519')];
     expect(isPostQuantum(hybrid.recipient)).toBe(true);
     expect(isPostQuantum(classic.recipient)).toBe(false);
-    await expect(checkRecipient(hybrid.recipient)).resolves.toBeUndefined();
-    await expect(checkRecipient(classic.recipient)).resolves.toBeUndefined();
+    await expect(requireValidRecipient(hybrid.recipient)).resolves.toBeUndefined();
+    await expect(requireValidRecipient(classic.recipient)).resolves.toBeUndefined();
   });
 
   it('is rejected if it is mistyped, truncated or of an unsupported type', async () => {
@@ -159,9 +159,9 @@ describe('a recipient', () => {
       'age1'.padEnd(5000, 'q'),
       identity,
     ]) {
-      await expect(checkRecipient(wrong)).rejects.toMatchObject({ code: 'key.bad-recipient' });
+      await expect(requireValidRecipient(wrong)).rejects.toMatchObject({ code: 'key.bad-recipient' });
     }
-    await expect(checkRecipient(identity)).rejects.not.toMatchObject({
+    await expect(requireValidRecipient(identity)).rejects.not.toMatchObject({
       message: expect.stringContaining(identity) as string,
     });
   });

@@ -11,8 +11,11 @@ import {
 } from '../format/object-names.ts';
 import { parseKeyFileEpoch } from '../keys/key-file.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
-import { getObject, listWithinMemoryLimit } from '../store/read-object.ts';
-import { applyReplacementsToNeeds, readUnverifiedReplacements } from '../damage/replaced-object-markers.ts';
+import { readUnverifiedObject, listWithinMemoryLimit } from '../store/read-object.ts';
+import {
+  applyReplacementsToNeededObjects,
+  readUnverifiedReplacements,
+} from '../damage/replaced-object-markers.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import { MAX_RECORD_BYTES } from '../cluster/cluster-folder.ts';
@@ -57,14 +60,14 @@ export async function* listNeededObjects(
   const { storage } = store;
   const storeFile = await storage.stat(STORE_FILE, { signal });
   yield { name: STORE_FILE, info: storeFile, isDoubtful: undefined };
-  let hasEpochs = false;
+  let hasEpochKeyFiles = false;
   for await (const info of storage.list(KEYS_PREFIX, { signal })) {
     if (parseObjectName(info.name).kind === 'key') yield { name: info.name, info, isDoubtful: undefined };
-    hasEpochs ||= parseKeyFileEpoch(info.name.slice(KEYS_PREFIX.length)) !== undefined;
+    hasEpochKeyFiles ||= parseKeyFileEpoch(info.name.slice(KEYS_PREFIX.length)) !== undefined;
   }
   // The signed announcements of key epochs are needed too. Without them, a revoked owner could pass forged keys to the
   // other owners.
-  for await (const info of hasEpochs ? storage.list(EPOCHS_PREFIX, { signal }) : []) {
+  for await (const info of hasEpochKeyFiles ? storage.list(EPOCHS_PREFIX, { signal }) : []) {
     if (parseObjectName(info.name).kind === 'epoch') yield { name: info.name, info, isDoubtful: undefined };
   }
   for (const id of cluster === undefined ? await listClustersIncludingDeleted(store, signal) : [cluster]) {
@@ -86,12 +89,12 @@ async function listClustersIncludingDeleted(
 
 async function* listNeededInCluster(
   storage: Storage,
-  id: string,
+  clusterId: string,
   onUnreadable: OnUnreadable,
   forgotten: ReadonlySet<string>,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<NeededName> {
-  const prefix = clusterPrefix(id);
+  const prefix = clusterPrefix(clusterId);
   const objectsByName = new Map<string, NeededName>();
   for await (const info of listWithinMemoryLimit(storage, prefix, { signal })) {
     objectsByName.set(info.name, { name: info.name, info, isDoubtful: undefined });
@@ -100,19 +103,22 @@ async function* listNeededInCluster(
     objectsByName.set(info.name, { name: info.name, info, isDoubtful: true });
   }
   const records: NeededName[] = [];
-  let copy: NeededName | undefined;
+  let newestRootCopy: NeededName | undefined;
   for (const listedObject of objectsByName.values()) {
     const { kind, id: snapshot } = parseObjectName(listedObject.name);
     if (kind === 'config' || kind === 'replaced') yield listedObject;
     else if (kind === 'snapshot' && !forgotten.has(snapshot)) records.push(listedObject);
     // Only the newest copy of the root files needs a lock.
-    else if (kind === 'roots' && !(copy !== undefined && copy.info!.modified > listedObject.info!.modified))
-      copy = listedObject;
+    else if (
+      kind === 'roots' &&
+      !(newestRootCopy !== undefined && newestRootCopy.info!.modified > listedObject.info!.modified)
+    )
+      newestRootCopy = listedObject;
   }
-  if (copy !== undefined) yield copy;
+  if (newestRootCopy !== undefined) yield newestRootCopy;
   // The markers are not verified. That is safe, because they can only cause more objects to be locked.
   const replacements = await readUnverifiedReplacements(
-    { store: { storage, id: '', created: '' }, id },
+    { store: { storage, id: '', created: '' }, id: clusterId },
     signal,
   );
   const seenNames = new Set<string>();
@@ -126,15 +132,15 @@ async function* listNeededInCluster(
       continue;
     }
     const neededDigests = new Set(neededObjects.map(({ digest }) => digest));
-    for (const { kind, digest } of applyReplacementsToNeeds(neededObjects, replacements).needs) {
-      const name = (kind === 'chunk' ? chunkName : tableName)(id, digest);
+    for (const { kind, digest } of applyReplacementsToNeededObjects(neededObjects, replacements).needs) {
+      const name = (kind === 'chunk' ? chunkName : tableName)(clusterId, digest);
       if (seenNames.has(name)) continue;
       seenNames.add(name);
       const entry = objectsByName.get(name);
       // A replacement object is legitimately newer than the record.
-      const isLate =
+      const isNewerThanRecord =
         neededDigests.has(digest) && entry?.info !== undefined && entry.info.modified > record.info!.modified;
-      yield { name, info: entry?.info, isDoubtful: entry?.isDoubtful ?? isLate };
+      yield { name, info: entry?.info, isDoubtful: entry?.isDoubtful ?? isNewerThanRecord };
     }
   }
 }
@@ -153,14 +159,14 @@ export async function readObjectsNeededByAnyVersion(
   record: string,
   signal: AbortSignal | undefined,
 ): Promise<NeededObject[] | undefined> {
-  const readings = [
-    () => getObject({ storage }, record, MAX_RECORD_BYTES, signal),
+  const versionReaders = [
+    () => readUnverifiedObject({ storage }, record, MAX_RECORD_BYTES, signal),
     ...(await listOlderVersions(storage, record, signal)).map(
       (version) => () => storage.versions!.get(record, version, { maxBytes: MAX_RECORD_BYTES, signal }),
     ),
   ];
   let neededObjects: NeededObject[] | undefined;
-  for (const readVersion of readings) {
+  for (const readVersion of versionReaders) {
     const versionNeeds = await ignoreObjectError(
       readVersion().then((bytes) => parseSnapshotRecord(bytes, record).needs),
     );

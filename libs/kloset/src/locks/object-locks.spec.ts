@@ -2,7 +2,7 @@ import { type LockState, type ObjectLock, type Storage, StorageError } from '@et
 import { sampleRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { chunkName, snapshotName } from '../format/object-names.ts';
+import { chunkName, snapshotRecordName } from '../format/object-names.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
@@ -10,7 +10,7 @@ import {
   type ExtendedLocks,
   extendLocks,
   requireRequestedLocksEnforced,
-  surveyLocks,
+  summarizeObjectLocks,
 } from './object-locks.ts';
 
 const DAY = 86_400_000;
@@ -63,7 +63,7 @@ const extend = (afterDays: number, days = 30): Promise<ExtendedLocks> =>
   extendLocks({ storage: storage() }, { days, now: () => new Date(start + afterDays * DAY) });
 const chunk = (): string =>
   chunkName(parts.cluster.id, parts.needs.find(({ kind }) => kind === 'chunk')!.digest);
-const record = (): string => snapshotName(parts.cluster.id, parts.summary.id);
+const record = (): string => snapshotRecordName(parts.cluster.id, parts.summary.id);
 const namesIn = async (): Promise<string[]> => {
   const names: string[] = [];
   for await (const { name } of test.storage.list('')) names.push(name);
@@ -181,7 +181,7 @@ describe('extending locks', () => {
   it('counts a legal hold as a lock, but adds a dated lock in case the hold is lifted', async () => {
     await extend(0);
     locks.set(chunk(), { mode: 'legal-hold', until: undefined });
-    const survey = await surveyLocks({ storage: storage() }, { now: () => new Date(start) });
+    const survey = await summarizeObjectLocks({ storage: storage() }, { now: () => new Date(start) });
     expect(survey.unlocked.count).toBe(0);
     expect(await extend(1)).toMatchObject({ extended: 1 });
   });
@@ -191,7 +191,7 @@ describe('extending locks', () => {
     async (mode) => {
       await extend(0);
       locks.set(chunk(), { mode, until: undefined });
-      const survey = await surveyLocks({ storage: storage() }, { now: () => new Date(start) });
+      const survey = await summarizeObjectLocks({ storage: storage() }, { now: () => new Date(start) });
       expect(survey.unlocked.count).toBe(0);
       expect(survey.unknown.names).toEqual(mode === 'unknown' ? [chunk()] : []);
       expect(await extend(1)).toMatchObject({ extended: 0 });
@@ -199,7 +199,9 @@ describe('extending locks', () => {
   );
 
   it('fails on a storage without object locks', async () => {
-    expect(await captureErrorCode(() => surveyLocks({ storage: test.storage }))).toBe('store.no-locks');
+    expect(await captureErrorCode(() => summarizeObjectLocks({ storage: test.storage }))).toBe(
+      'store.no-locks',
+    );
   });
 });
 

@@ -60,12 +60,12 @@ export interface LockSurvey {
 }
 
 /** @throws KlosetStoreError `store.no-locks`, StorageError */
-export async function surveyLocks(
+export async function summarizeObjectLocks(
   store: Pick<Store, 'storage'>,
   options: LockOptions = {},
 ): Promise<LockSurvey> {
   const survey = createLockSurvey();
-  await visitLocks(store, options, survey, () => Promise.resolve());
+  await forEachNeededObjectLock(store, options, survey, () => Promise.resolve());
   return survey;
 }
 
@@ -76,7 +76,7 @@ interface LockedObject {
 }
 
 /** Reads the lock of every needed object, adds it to the survey, and passes it to `visit`. */
-async function visitLocks(
+async function forEachNeededObjectLock(
   { storage }: Pick<Store, 'storage'>,
   { cluster, ring, signal, progress, now = () => new Date() }: LockOptions,
   survey: LockSurvey,
@@ -84,7 +84,7 @@ async function visitLocks(
 ): Promise<void> {
   const lock = requireLockSupport(storage);
   const recordUnreadable = (record: string): void => {
-    countAndListName(survey.unreadable, record);
+    addToCountedNames(survey.unreadable, record);
   };
   const readForgotten = ring && createForgottenIdsReader({ storage, id: ring.store, created: '' }, ring);
   await forEachConcurrently(
@@ -93,7 +93,7 @@ async function visitLocks(
     async (neededObject) => {
       const { name, info } = neededObject;
       if (info === undefined) {
-        countAndListName(survey.missing, name);
+        addToCountedNames(survey.missing, name);
         return;
       }
       const state = await lock.getLock(name, { signal });
@@ -120,10 +120,10 @@ function addToSurvey(
 ): void {
   survey.objects++;
   survey.bytes += bytes;
-  if (isDoubtful === true) countAndListName(survey.doubtful, name);
-  if (state?.mode === 'unknown') countAndListName(survey.unknown, name);
+  if (isDoubtful === true) addToCountedNames(survey.doubtful, name);
+  if (state?.mode === 'unknown') addToCountedNames(survey.unknown, name);
   if (isLocked(state, now)) survey.locked++;
-  else countAndListName(survey.unlocked, name);
+  else addToCountedNames(survey.unlocked, name);
   const lockedUntil = state?.until;
   if (lockedUntil === undefined) return;
   if (survey.soonest === undefined || lockedUntil < survey.soonest) survey.soonest = lockedUntil;
@@ -146,7 +146,7 @@ function createLockSurvey(): LockSurvey {
   };
 }
 
-function countAndListName(countedNames: CountedNames, name: string): void {
+function addToCountedNames(countedNames: CountedNames, name: string): void {
   countedNames.count++;
   if (countedNames.names.length < MAX_NAMED) countedNames.names.push(name);
 }
@@ -160,7 +160,7 @@ export function requireLockSupport({ lock, url }: Store['storage']): ObjectLock 
 }
 
 /** Returns the message of an error that affects only one object, and rethrows any other error. */
-function describeObjectError(error: unknown): string {
+function describeObjectErrorOrRethrow(error: unknown): string {
   if (isStorageError(error) && !error.retryable && error.code !== 'storage.bad-credentials') {
     return describeError(error);
   }
@@ -210,21 +210,21 @@ export async function extendLocks(
   const failures: CountedNames = { count: 0, names: [] };
   let reason: string | undefined;
   let extendedCount = 0;
-  let sufficientCount = 0;
+  let unchangedCount = 0;
   const startedAt = now().getTime();
   // Servers store whole seconds, and some reject fractions.
   const lockedUntil = new Date(Math.ceil((startedAt + days * DAY_MS) / 1000) * 1000);
-  const halfLife = new Date(startedAt + (days * DAY_MS) / 2);
+  const minLockExpiry = new Date(startedAt + (days * DAY_MS) / 2);
 
   const recordFailure = (name: string, error: unknown): void => {
-    const failure = describeObjectError(error);
+    const failure = describeObjectErrorOrRethrow(error);
     reason ??= failure;
-    countAndListName(failures, name);
+    addToCountedNames(failures, name);
   };
 
-  await visitLocks({ storage }, options, initialSurvey, async (lockedObject) => {
-    if (!(await needsExtension(storage, lockedObject, halfLife, signal))) {
-      sufficientCount++;
+  await forEachNeededObjectLock({ storage }, options, initialSurvey, async (lockedObject) => {
+    if (!(await needsLockExtension(storage, lockedObject, minLockExpiry, signal))) {
+      unchangedCount++;
       return;
     }
     try {
@@ -243,21 +243,21 @@ export async function extendLocks(
     before: initialSurvey,
     until: lockedUntil,
     extended: extendedCount,
-    enough: sufficientCount,
+    enough: unchangedCount,
     failed: failures,
     reason,
   };
 }
 
-async function needsExtension(
+async function needsLockExtension(
   storage: Storage,
   { needed: { name, isDoubtful }, state }: LockedObject,
-  halfLife: Date,
+  minLockExpiry: Date,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   // After an event hold, the server starts its own retention period. Setting a date would replace that.
   const isHeld = state?.mode === 'event-hold' || state?.mode === 'unknown';
-  if (!isHeld && (state?.until === undefined || state.until < halfLife)) return true;
+  if (!isHeld && (state?.until === undefined || state.until < minLockExpiry)) return true;
   return isDoubtful ?? (await hasOlderVersion(storage, name, signal));
 }
 
@@ -269,7 +269,7 @@ async function hasOlderVersion(
   try {
     return ((await versions?.list(name, { signal }))?.length ?? 0) > 1;
   } catch (error) {
-    describeObjectError(error);
+    describeObjectErrorOrRethrow(error);
     // Without permission to list versions, we can lock only the current one.
     return false;
   }

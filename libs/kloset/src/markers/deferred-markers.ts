@@ -13,7 +13,7 @@ export function isStoreFull(error: unknown): boolean {
  * are kept in memory, and the prune reads them as if they were stored. The prune writes those that are still needed
  * after it has freed space.
  */
-export function deferMarkersIfFull(store: Store): Store {
+export function withMarkersBufferedIfFull(store: Store): Store {
   const { storage } = store;
   const deferredMarkers = new Map<string, ObjectInfo & { readonly bytes: Buffer }>();
 

@@ -8,7 +8,7 @@ import {
 } from '../keys/credential.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { clusterByName, type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
-import { putMarker, putReport, readMarker, readMarkers } from './markers.ts';
+import { putMarker, putReport, readMarker, readValidMarkers } from './markers.ts';
 
 let test: TestStore;
 let cluster: Cluster;
@@ -69,7 +69,7 @@ describe('a marker', () => {
     for (const each of [id, other]) await putMarker(cluster, 'forgotten', each, {}, now);
     await damageObject(test.folder, markerName(cluster.id, 'forgotten', id), (bytes) => flipBit(bytes, 30));
     const refused: unknown[] = [];
-    const markers = await readMarkers(cluster, 'forgotten', [id, other], (name, error) => {
+    const markers = await readValidMarkers(cluster, 'forgotten', [id, other], (name, error) => {
       refused.push([name, (error as { code?: string }).code]);
     });
     expect([...markers.keys()]).toEqual([other]);

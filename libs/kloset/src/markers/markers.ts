@@ -4,7 +4,7 @@ import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { type MarkerKind, markerName, newTimestampedId } from '../format/object-names.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
-import { compressWithSize, decompressWithSize } from '../objects/metadata-object.ts';
+import { compressWithSizePrefix, decompressWithSizePrefix } from '../objects/metadata-object.ts';
 import { verifySignedObject, parseSignedObject, signObject } from '../objects/signed-object.ts';
 import { decryptMetadata, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
@@ -57,8 +57,8 @@ export async function putMarker(
 ): Promise<'created' | 'exists'> {
   const { ring, store } = cluster;
   const plaintext = Buffer.from(JSON.stringify({ ...fields, format: 1, time: now.toISOString() }));
-  const context = buildMarkerContext(cluster, kind, id, ring.epoch);
-  const compressedBytes = compressWithSize([plaintext]);
+  const context = buildMarkerEncryptionContext(cluster, kind, id, ring.epoch);
+  const compressedBytes = compressWithSizePrefix([plaintext]);
   const body = UNENCRYPTED_KINDS.has(kind)
     ? compressedBytes
     : encryptMetadata({ key: ring.metadataKey(cluster.id, ring.epoch), context }, compressedBytes);
@@ -66,9 +66,9 @@ export async function putMarker(
   const object = signObject(ring, cluster.id, { magic: 'KLM', kind, id }, body);
   if ((await putObject(store, name, object)) === 'created') return 'created';
   // An invalid marker, such as one signed with a retired key, must not block a valid one.
-  const refusals: Error[] = [];
-  await readMarkers(cluster, kind, [id], (_, error) => refusals.push(error));
-  if (!refusals.some((error) => error instanceof KlosetStoreError && INVALID_MARKER_CODES.has(error.code)))
+  const readErrors: Error[] = [];
+  await readValidMarkers(cluster, kind, [id], (_, error) => readErrors.push(error));
+  if (!readErrors.some((error) => error instanceof KlosetStoreError && INVALID_MARKER_CODES.has(error.code)))
     return 'exists';
   await deleteMarker(cluster, kind, id);
   return putObject(store, name, object);
@@ -132,7 +132,7 @@ export function decryptMarker(cluster: Cluster, kind: MarkerKind, id: string, by
   const { ring } = cluster;
   const name = markerName(cluster.id, kind, id);
   const { epoch, body } = verifySignedObject(ring, cluster.id, { magic: 'KLM', kind, id }, bytes, name);
-  const context = buildMarkerContext(cluster, kind, id, epoch);
+  const context = buildMarkerEncryptionContext(cluster, kind, id, epoch);
   const compressedBytes = UNENCRYPTED_KINDS.has(kind)
     ? body
     : decryptMetadata({ key: ring.metadataKey(cluster.id, epoch), context }, body);
@@ -159,7 +159,7 @@ export function parseUnverifiedMarker(bytes: Uint8Array, name: string): Marker {
 }
 
 function parseMarkerFields(packed: Uint8Array, name: string): MarkerFields {
-  const plaintext = decompressWithSize(packed, name);
+  const plaintext = decompressWithSizePrefix(packed, name);
   const { format } = parseJsonWithSchema(z.object({ format: z.number() }), plaintext, name);
   if (format > 1) {
     throw new KlosetStoreError('store.newer-format', `${name} was written in a newer format`, {
@@ -185,7 +185,7 @@ const DESTRUCTIVE_KINDS: ReadonlySet<MarkerKind> = new Set([
  *
  * @throws `key.ended`
  */
-async function requireWrittenInEpoch(
+async function requireWrittenBeforeEpochEnd(
   { store, ring }: Cluster,
   name: string,
   { epoch }: Marker,
@@ -211,7 +211,7 @@ async function requireWrittenInEpoch(
  *
  * @param onRefused called for each invalid marker, with the reason
  */
-export async function readMarkers(
+export async function readValidMarkers(
   cluster: Cluster,
   kind: MarkerKind,
   ids: readonly string[],
@@ -221,7 +221,7 @@ export async function readMarkers(
     try {
       const marker = await readMarker(cluster, kind, id);
       if (DESTRUCTIVE_KINDS.has(kind))
-        await requireWrittenInEpoch(cluster, markerName(cluster.id, kind, id), marker);
+        await requireWrittenBeforeEpochEnd(cluster, markerName(cluster.id, kind, id), marker);
       return marker;
     } catch (error) {
       if (!isObjectError(error)) throw error;
@@ -239,7 +239,7 @@ export function isPinned(marker: Marker): boolean {
   return typeof marker['until'] !== 'string' || Date.parse(marker['until']) > Date.now();
 }
 
-function buildMarkerContext(
+function buildMarkerEncryptionContext(
   { ring, id: cluster }: Cluster,
   kind: string,
   id: string,

@@ -88,7 +88,7 @@ export function encryptChunk(
   });
   const { enc: encapsulatedKey, ciphertexts } = encryptSections(
     publicKey,
-    buildChunkContext(key),
+    buildChunkEncryptionContext(key),
     sections.map((plaintext) => ({ plain: plaintext, aad: head })),
   );
   sections.forEach(releaseBuffer);
@@ -189,7 +189,7 @@ function parseChunkPrefix(
   const opener = createSectionDecrypter(
     privateKeyOf(epoch),
     encapsulatedKey,
-    buildChunkContext({ ...key, epoch }),
+    buildChunkEncryptionContext({ ...key, epoch }),
     sizes.length,
   );
   return { kind, sizes, reader, opener, head: bytes.subarray(0, HEAD_BYTES) };
@@ -241,7 +241,7 @@ function decompressionError(name: string, cause: unknown): KlosetStoreError {
   });
 }
 
-function buildChunkContext({ store, cluster, epoch }: ChunkKey): ObjectContext {
+function buildChunkEncryptionContext({ store, cluster, epoch }: ChunkKey): ObjectContext {
   return { format: FORMAT_VERSION, store, cluster, kind: 'chunk', id: '', epoch };
 }
 

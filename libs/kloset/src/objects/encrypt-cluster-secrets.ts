@@ -23,12 +23,12 @@ export interface CredentialsKey {
 }
 
 /** @throws KlosetStoreError `key.needs-writer`, `key.epoch` */
-export function encryptForWriters(key: CredentialsKey, plaintext: Uint8Array): Uint8Array {
+export function encryptEtcdCredentials(key: CredentialsKey, plaintext: Uint8Array): Uint8Array {
   return encryptMetadata(buildEncryptionParams(key), plaintext);
 }
 
 /** @throws KlosetStoreError `seal.does-not-open`, `key.needs-writer`, `key.epoch` */
-export function decryptForWriters(key: CredentialsKey, encrypted: Uint8Array): Uint8Array {
+export function decryptEtcdCredentials(key: CredentialsKey, encrypted: Uint8Array): Uint8Array {
   return decryptMetadata(buildEncryptionParams(key), encrypted);
 }
 
@@ -56,7 +56,7 @@ const NOTICE = Buffer.from('This attachment is encrypted. Restore it with a newe
  *
  * @throws KlosetStoreError `key.needs-writer`
  */
-export function encryptForOwner(ring: KeyRing, cluster: string, bytes: Uint8Array): Uint8Array {
+export function encryptOwnerOnlyAttachment(ring: KeyRing, cluster: string, bytes: Uint8Array): Uint8Array {
   const key = { store: ring.store, cluster, epoch: ring.epoch };
   const payload = encodeBlocksPayload([{ number: 0, bytes }]);
   return Buffer.concat([NOTICE, ...encryptChunk(ring.dataPublicKey(ring.epoch), key, 'blocks', payload)]);
@@ -66,15 +66,15 @@ export function encryptForOwner(ring: KeyRing, cluster: string, bytes: Uint8Arra
  * @param name the attachment's name, for errors
  * @throws KlosetStoreError `key.needs-owner`, `seal.does-not-open`, `object.malformed`, `object.too-large`
  */
-export function decryptForOwner(
+export function decryptOwnerOnlyAttachment(
   ring: KeyRing,
   cluster: string,
   encrypted: Uint8Array,
   name: string,
 ): Uint8Array {
   const bytes = encrypted.subarray(NOTICE.length);
-  const tooLarge = checkChunkFitsMemory(bytes, name);
-  if (tooLarge !== undefined) throw tooLarge;
+  const tooLargeError = checkChunkFitsMemory(bytes, name);
+  if (tooLargeError !== undefined) throw tooLargeError;
   const chunk = openChunk(bytes, (epoch) => ring.dataPrivateKey(epoch), { store: ring.store, cluster }, name);
   const [block, ...extraBlocks] = decodeBlocksPayload(chunk.index(), chunk.values());
   if (block === undefined || extraBlocks.length > 0)

@@ -68,7 +68,12 @@ const MAX_SHOWN = 100;
  * @param object the object's name in the store, for the error
  * @throws `object.other-cluster`
  */
-export function requireNameMatchesFolder(ring: KeyRing, cluster: string, name: string, object: string): void {
+export function requireClusterNameMatchesFolder(
+  ring: KeyRing,
+  cluster: string,
+  name: string,
+  object: string,
+): void {
   if (lookUpFolderId(ring, name) === cluster) return;
   const shownName = name.length > MAX_SHOWN ? `${name.slice(0, MAX_SHOWN)}…` : name;
   throw new KlosetStoreError(

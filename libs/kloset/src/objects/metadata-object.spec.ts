@@ -5,9 +5,9 @@ import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import {
   type MetadataKind,
   decryptObject,
-  compressWithSize,
+  compressWithSizePrefix,
   encryptObject,
-  decompressWithSize,
+  decompressWithSizePrefix,
 } from './metadata-object.ts';
 import { compress } from '../format/compress.ts';
 
@@ -15,7 +15,7 @@ describe('packed bytes', () => {
   it('round-trip from one part or several', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 4 }), (parts) => {
-        expect(Buffer.concat([decompressWithSize(compressWithSize(parts), 'it')])).toEqual(
+        expect(Buffer.concat([decompressWithSizePrefix(compressWithSizePrefix(parts), 'it')])).toEqual(
           Buffer.concat(parts),
         );
       }),
@@ -24,20 +24,20 @@ describe('packed bytes', () => {
   });
 
   it('are malformed if they are truncated or declare the wrong size', async () => {
-    const packed = Buffer.from(compressWithSize([Buffer.from('some plain text')]));
+    const packed = Buffer.from(compressWithSizePrefix([Buffer.from('some plain text')]));
     for (let length = 0; length < packed.length; length++)
-      expect(await captureErrorCode(() => decompressWithSize(packed.subarray(0, length), 'it'))).toBe(
+      expect(await captureErrorCode(() => decompressWithSizePrefix(packed.subarray(0, length), 'it'))).toBe(
         'object.malformed',
       );
     for (const size of [0, 14, 16, 2 ** 32 - 1]) {
       packed.writeUInt32LE(size);
-      expect(await captureErrorCode(() => decompressWithSize(packed, 'it'))).toBe('object.malformed');
+      expect(await captureErrorCode(() => decompressWithSizePrefix(packed, 'it'))).toBe('object.malformed');
     }
   });
 
   it('cannot be written above the size that readers accept', async () => {
     expect(
-      await captureErrorCode(() => compressWithSize([Buffer.alloc(64 * 1024 * 1024), Buffer.alloc(1)])),
+      await captureErrorCode(() => compressWithSizePrefix([Buffer.alloc(64 * 1024 * 1024), Buffer.alloc(1)])),
     ).toBe('object.malformed');
   });
 
@@ -46,9 +46,9 @@ describe('packed bytes', () => {
     const claim = Buffer.alloc(4);
     claim.writeUInt32LE(size);
     const frame = Buffer.concat([claim, compress(Buffer.alloc(1000))]);
-    expect(await captureErrorCode(() => decompressWithSize(frame, 'it'))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decompressWithSizePrefix(frame, 'it'))).toBe('object.malformed');
     const cause = { message: expect.stringContaining(`claims ${size}`) as string };
-    expect(() => decompressWithSize(frame, 'it')).toThrow(
+    expect(() => decompressWithSizePrefix(frame, 'it')).toThrow(
       expect.objectContaining({ cause: expect.objectContaining(cause) as Error }) as Error,
     );
   });

@@ -1,5 +1,5 @@
 import { type KeyRing } from '../keys/key-ring.ts';
-import { verifyChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
+import { verifyAndStripChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
 import { decryptMetadata, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES, type Magic } from './header.ts';
@@ -27,9 +27,9 @@ export function encryptObject(
   const ciphertext = encryptMetadata(
     {
       key: ring.metadataKey(cluster, ring.epoch),
-      context: buildObjectContext(ring.store, cluster, objectKind, ring.epoch),
+      context: buildEncryptionContext(ring.store, cluster, objectKind, ring.epoch),
     },
-    compressWithSize(plaintext),
+    compressWithSizePrefix(plaintext),
   );
   const parts = [encodeHeader(objectKind.magic, ring.epoch), ciphertext];
   return objectKind.id === '' ? parts : appendChecksumTrailer(parts);
@@ -46,19 +46,19 @@ export function decryptObject(
   bytes: Uint8Array,
   name: string,
 ): Uint8Array {
-  const body = objectKind.id === '' ? bytes : verifyChecksumTrailer(bytes, name);
+  const body = objectKind.id === '' ? bytes : verifyAndStripChecksumTrailer(bytes, name);
   const epoch = decodeHeader(objectKind.magic, body, name);
   const plaintext = decryptMetadata(
     {
       key: ring.metadataKey(cluster, epoch),
-      context: buildObjectContext(ring.store, cluster, objectKind, epoch),
+      context: buildEncryptionContext(ring.store, cluster, objectKind, epoch),
     },
     body.subarray(HEADER_BYTES),
   );
-  return decompressWithSize(plaintext, name);
+  return decompressWithSizePrefix(plaintext, name);
 }
 
-function buildObjectContext(
+function buildEncryptionContext(
   store: string,
   cluster: string,
   { kind, id }: MetadataKind,
@@ -76,9 +76,9 @@ export const MAX_UNPACKED_BYTES = 64 * 1024 * 1024;
 /**
  * Compresses the parts and prefixes their uncompressed size (u32, little-endian).
  *
- * @throws `object.malformed` if the input is too large for `decompressWithSize`
+ * @throws `object.malformed` if the input is too large for `decompressWithSizePrefix`
  */
-export function compressWithSize(parts: readonly Uint8Array[]): Uint8Array {
+export function compressWithSizePrefix(parts: readonly Uint8Array[]): Uint8Array {
   const plaintext = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
   if (plaintext.length > MAX_UNPACKED_BYTES) {
     throw new KlosetStoreError(
@@ -93,7 +93,7 @@ export function compressWithSize(parts: readonly Uint8Array[]): Uint8Array {
 }
 
 /** @param description describes the input in error messages. */
-export function decompressWithSize(packed: Uint8Array, description: string): Uint8Array {
+export function decompressWithSizePrefix(packed: Uint8Array, description: string): Uint8Array {
   const buffer = Buffer.from(packed.buffer, packed.byteOffset, packed.byteLength);
   try {
     const size = buffer.readUInt32LE(0);

@@ -1,6 +1,6 @@
 import { KlosetStoreError } from '../errors.ts';
 import { verifySignature, SIGNATURE_BYTES, signInContext } from '../crypto/signature.ts';
-import { verifyChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
+import { verifyAndStripChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES, type Magic } from './header.ts';
@@ -28,7 +28,7 @@ export function signObject(
   const signedBytes = Buffer.concat([encodeHeader(objectKind.magic, ring.epoch), body]);
   const signature = signInContext(
     ring.keeperKey(ring.epoch),
-    buildSignedContext(ring, cluster, objectKind, ring.epoch),
+    buildSignatureContext(ring, cluster, objectKind, ring.epoch),
     signedBytes,
   );
   return appendChecksumTrailer([signedBytes, signature]);
@@ -55,7 +55,7 @@ export function verifySignedObject(
   const end = HEADER_BYTES + body.length;
   verifySignature(
     ring.keeperPublicKey(epoch),
-    buildSignedContext(ring, cluster, objectKind, epoch),
+    buildSignatureContext(ring, cluster, objectKind, epoch),
     bytes.subarray(0, end),
     bytes.subarray(end, end + SIGNATURE_BYTES),
   );
@@ -72,7 +72,7 @@ export function parseSignedObject(
   name: string,
 ): { readonly epoch: number; readonly body: Uint8Array } {
   const epoch = decodeHeader(magic, bytes, name);
-  const content = verifyChecksumTrailer(bytes, name);
+  const content = verifyAndStripChecksumTrailer(bytes, name);
   const end = content.length - SIGNATURE_BYTES;
   if (end < HEADER_BYTES) {
     throw new KlosetStoreError('object.malformed', `${name} is too short to contain a signature`, {
@@ -82,7 +82,7 @@ export function parseSignedObject(
   return { epoch, body: content.subarray(HEADER_BYTES, end) };
 }
 
-function buildSignedContext(
+function buildSignatureContext(
   { store }: KeyRing,
   cluster: string | undefined,
   { kind, id }: SignedKind,

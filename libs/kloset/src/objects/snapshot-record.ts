@@ -8,9 +8,9 @@ import {
   type SnapshotMap,
 } from '../format/snapshot-map.ts';
 import { decodeSummary, encodeSummary, type SnapshotSummary } from '../format/snapshot-summary.ts';
-import { snapshotName } from '../format/object-names.ts';
+import { snapshotRecordName } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { verifyChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
+import { verifyAndStripChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
 import { decryptMetadata, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import {
@@ -18,9 +18,9 @@ import {
   encodeHeader,
   FORMAT_VERSION,
   HEADER_BYTES,
-  requireNameMatchesFolder,
+  requireClusterNameMatchesFolder,
 } from './header.ts';
-import { compressWithSize, decompressWithSize } from './metadata-object.ts';
+import { compressWithSizePrefix, decompressWithSizePrefix } from './metadata-object.ts';
 
 const KIND_CHUNK = 1;
 const KIND_TABLE = 2;
@@ -55,28 +55,28 @@ export function encryptRecord(
   map: SnapshotMap,
   neededObjects: readonly NeededObject[],
 ): Uint8Array[] {
-  requireNameMatchesFolder(ring, cluster, summary.cluster, snapshotName(cluster, summary.id));
-  const list = encodeNeededObjects(neededObjects);
+  requireClusterNameMatchesFolder(ring, cluster, summary.cluster, snapshotRecordName(cluster, summary.id));
+  const encodedNeededObjects = encodeNeededObjects(neededObjects);
   const encryptPart = (kind: string, id: string, plaintext: Uint8Array) =>
     encryptMetadata(
       {
         key: ring.metadataKey(cluster, ring.epoch),
-        context: recordContext(ring, cluster, kind, id, ring.epoch),
+        context: buildRecordEncryptionContext(ring, cluster, kind, id, ring.epoch),
       },
-      compressWithSize([plaintext]),
+      compressWithSizePrefix([plaintext]),
     );
   const encryptedSummary = encryptPart('snapshot-summary', summary.id, encodeSummary(summary));
   const encryptedMap = encryptPart(
     'snapshot-map',
-    mapId(summary.id, list),
+    buildMapContextId(summary.id, encodedNeededObjects),
     encodeSnapshotMap(map, neededObjects),
   );
   const head = Buffer.alloc(HEAD_BYTES);
   head.set(encodeHeader('KLS', ring.epoch));
-  [encryptedSummary, encryptedMap, list].forEach((part, i) =>
+  [encryptedSummary, encryptedMap, encodedNeededObjects].forEach((part, i) =>
     head.writeUInt32LE(part.length, HEADER_BYTES + i * 4),
   );
-  return appendChecksumTrailer([head, encryptedSummary, encryptedMap, list]);
+  return appendChecksumTrailer([head, encryptedSummary, encryptedMap, encodedNeededObjects]);
 }
 
 /** The parts of a record that can be parsed without a key. */
@@ -92,7 +92,7 @@ export interface PlainRecord {
 export function parseSnapshotRecord(bytes: Uint8Array, name: string): PlainRecord {
   // Check the header first, because a newer format may have a different trailer.
   const epoch = decodeHeader('KLS', bytes, name);
-  const body = verifyChecksumTrailer(bytes, name);
+  const body = verifyAndStripChecksumTrailer(bytes, name);
   const reader = new ByteReader(body.subarray(HEADER_BYTES), name);
   const sizes = [reader.u32(), reader.u32(), reader.u32()];
   const [encryptedSummary, encryptedMap, list] = sizes.map((size) => reader.raw(size)) as [
@@ -112,13 +112,13 @@ export function decryptSummary(
   record: Pick<PlainRecord, 'epoch' | 'encryptedSummary'>,
   name: string,
 ): SnapshotSummary {
-  const context = recordContext(ring, cluster, 'snapshot-summary', id, record.epoch);
+  const context = buildRecordEncryptionContext(ring, cluster, 'snapshot-summary', id, record.epoch);
   const plaintext = decryptMetadata(
     { key: ring.metadataKey(cluster, record.epoch), context },
     record.encryptedSummary,
   );
-  const summary = decodeSummary(decompressWithSize(plaintext, name));
-  requireNameMatchesFolder(ring, cluster, summary.cluster, name);
+  const summary = decodeSummary(decompressWithSizePrefix(plaintext, name));
+  requireClusterNameMatchesFolder(ring, cluster, summary.cluster, name);
   return summary;
 }
 
@@ -130,19 +130,25 @@ export function decryptMap(
   record: PlainRecord,
   name: string,
 ): SnapshotMap {
-  const context = recordContext(ring, cluster, 'snapshot-map', mapId(id, record.list), record.epoch);
+  const context = buildRecordEncryptionContext(
+    ring,
+    cluster,
+    'snapshot-map',
+    buildMapContextId(id, record.list),
+    record.epoch,
+  );
   const plaintext = decryptMetadata(
     { key: ring.metadataKey(cluster, record.epoch), context },
     record.encryptedMap,
   );
-  return decodeSnapshotMap(decompressWithSize(plaintext, name), record.needs);
+  return decodeSnapshotMap(decompressWithSizePrefix(plaintext, name), record.needs);
 }
 
-function mapId(id: string, list: Uint8Array): string {
+function buildMapContextId(id: string, list: Uint8Array): string {
   return `${id}/${hash('sha256', list, 'hex')}`;
 }
 
-function recordContext(
+function buildRecordEncryptionContext(
   ring: KeyRing,
   cluster: string,
   kind: string,

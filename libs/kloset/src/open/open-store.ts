@@ -3,7 +3,7 @@ import { isStorageError, type ObjectInfo, type Storage, type StorageError } from
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { CLUSTERS_PREFIX, KEYS_PREFIX, STORE_FILE } from '../format/object-names.ts';
 import { createDiskCache, type DiskCacheOptions } from '../cache/disk-cache.ts';
-import { getObject, readObject } from '../store/read-object.ts';
+import { readUnverifiedObject, readObject } from '../store/read-object.ts';
 import { restoreLostRootFiles, buildStoreFile } from './root-file-copies.ts';
 import { type RecoveredObject, type Store } from '../store/store.ts';
 import {
@@ -43,7 +43,7 @@ export interface KeyFile {
  * If several processes create a store in the same place, one wins. A call that loses or fails removes its key
  * files again, unless its store may have been created.
  *
- * @param onLeft called for each key file that could not be removed, with the reason
+ * @param onKeyFileLeftBehind called for each key file that could not be removed, with the reason
  * @throws `store.exists`, StorageError
  */
 export async function createStore(
@@ -51,14 +51,19 @@ export async function createStore(
   id: string,
   keyFiles: readonly KeyFile[],
   now = new Date(),
-  onLeft?: (sentence: string) => void,
+  onKeyFileLeftBehind?: (sentence: string) => void,
 ): Promise<Store> {
   await requireNoStore(storage);
   const store = { storage, id, created: now.toISOString() };
   try {
     await writeStoreFiles(store, keyFiles);
   } catch (error) {
-    await removeKeyFilesOfFailedInit(storage, keyFiles, encodeStoreFile(buildStoreFile(store)), onLeft);
+    await removeKeyFilesOfFailedInit(
+      storage,
+      keyFiles,
+      encodeStoreFile(buildStoreFile(store)),
+      onKeyFileLeftBehind,
+    );
     throw error;
   }
   return store;
@@ -112,7 +117,7 @@ async function removeKeyFilesOfFailedInit(
   storage: Storage,
   keyFiles: readonly KeyFile[],
   bytes: Uint8Array,
-  onLeft: ((sentence: string) => void) | undefined,
+  onKeyFileLeftBehind: ((sentence: string) => void) | undefined,
 ): Promise<void> {
   try {
     if (await hasIdenticalStoreFile(storage, bytes)) return;
@@ -125,13 +130,13 @@ async function removeKeyFilesOfFailedInit(
       await storage.delete(name);
     } catch (error) {
       // The leftover file is harmless, because it belongs to no store.
-      onLeft?.(`${name} was left behind: ${describeError(error)}`);
+      onKeyFileLeftBehind?.(`${name} was left behind: ${describeError(error)}`);
     }
   }
 }
 
 function readStoreFile(storage: Storage): Promise<Buffer> {
-  return getObject({ storage }, STORE_FILE, MAX_STORE_FILE_BYTES);
+  return readUnverifiedObject({ storage }, STORE_FILE, MAX_STORE_FILE_BYTES);
 }
 
 /**
@@ -159,7 +164,7 @@ export async function openStore(
     file = copy?.storeFile ?? (await reconstructStoreFile(storage, knownIds, error));
     const fallbackText =
       copy === undefined ? `The store is assumed to be ${file.store}` : `Its copy in ${copy.name} is used`;
-    warn?.(`${endSentence(error.message)} ${fallbackText}.`);
+    warn?.(`${ensureTrailingPeriod(error.message)} ${fallbackText}.`);
   }
   const store: Store = {
     storage,
@@ -214,7 +219,7 @@ async function reconstructStoreFile(
 ): Promise<StoreFile> {
   if (error.code !== 'object.missing') throw error;
   const { url } = storage;
-  const firstListedObject = await findFirstObject(storage);
+  const firstListedObject = await findOldestKeyOrClusterObject(storage);
   if (firstListedObject === undefined) {
     throw new KlosetStoreError('store.not-a-store', `${url} is not a store: it has no ${STORE_FILE}`, {
       advice: 'Check the store URL, or create a store there with `etcd-kloset init`.',
@@ -236,7 +241,7 @@ async function reconstructStoreFile(
   );
 }
 
-async function findFirstObject(storage: Storage): Promise<ObjectInfo | undefined> {
+async function findOldestKeyOrClusterObject(storage: Storage): Promise<ObjectInfo | undefined> {
   let firstListedObject: ObjectInfo | undefined;
   for (const prefix of [KEYS_PREFIX, CLUSTERS_PREFIX]) {
     for await (const info of storage.list(prefix)) {
@@ -249,6 +254,6 @@ async function findFirstObject(storage: Storage): Promise<ObjectInfo | undefined
   return undefined;
 }
 
-function endSentence(text: string): string {
+function ensureTrailingPeriod(text: string): string {
   return text.endsWith('.') ? text : `${text}.`;
 }

@@ -22,7 +22,7 @@ import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts'
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
 import { writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
-import { getObject, listWithinMemoryLimit } from '../store/read-object.ts';
+import { readUnverifiedObject, listWithinMemoryLimit } from '../store/read-object.ts';
 import {
   encodeRootCopy,
   encodeStoreFile,
@@ -61,7 +61,7 @@ const CLUSTER_CONCURRENCY = 8;
  * idle flags (empty objects that prune deletes to announce its work in a full store). Every backup and every `copy`
  * operation calls this. It needs no key, and storage errors only cause warnings.
  */
-export async function renewFolderFiles(
+export async function renewRootCopyAndIdleFlags(
   folder: Pick<Cluster, 'store' | 'id'>,
   listing: Pick<ClusterListing, 'roots' | 'deletionLists'>,
 ): Promise<void> {
@@ -144,8 +144,8 @@ async function restoreAndReadRootFiles(
     throw error;
   }
   const lostFiles = findLostRootFiles(copies, collectObjectNames(existingFiles));
-  const hasFile = (await store.storage.stat(STORE_FILE, { signal })) !== undefined;
-  await writeBackRootFiles(store, hasFile ? lostFiles : withStoreFile(store, lostFiles), signal);
+  const hasStoreFile = (await store.storage.stat(STORE_FILE, { signal })) !== undefined;
+  await writeBackRootFiles(store, hasStoreFile ? lostFiles : withStoreFile(store, lostFiles), signal);
   const files = new Map([
     ...(await readIntactRootFiles(store.storage, existingFiles, knownFiles, signal)),
     ...lostFiles,
@@ -196,7 +196,9 @@ export async function writeBackRootFiles(
       // If the file exists, either another process restored it or a damaged file is in its place.
       if (outcome === 'created') writtenNames.push(name);
       else if (
-        (await ignoreObjectError(getObject({ storage }, name, MAX_BYTES, signal)))?.equals(bytes) !== true
+        (await ignoreObjectError(readUnverifiedObject({ storage }, name, MAX_BYTES, signal)))?.equals(
+          bytes,
+        ) !== true
       ) {
         warn?.(
           `${name} is damaged or cannot be read. Delete it with your storage provider's tools, and it will be restored from its copy.`,
@@ -234,13 +236,15 @@ export async function findObsoleteRootCopies(
   if (roots.size <= MAX_COPIES) return [];
   const newestFirst = [...roots].sort(([, a], [, b]) => +b - +a).map(([each]) => rootCopyName(id, each));
   const listedFiles = await listRootFiles(store.storage, signal);
-  const owners = withoutRemovedKeyFiles(listedFiles.map(({ name }) => stripKeysPrefix(name)));
-  let completeCopies = 0;
+  const currentKeyFileNames = withoutRemovedKeyFiles(listedFiles.map(({ name }) => stripKeysPrefix(name)));
+  let completeCopyCount = 0;
   for (const [index, name] of newestFirst.entries()) {
-    const copy = owners.length === 0 ? undefined : await readRootCopy(store.storage, name, signal);
-    const isOfStore = copy?.storeFile.store === store.id;
-    if (isOfStore && owners.every((each) => copy.files.has(KEYS_PREFIX + each))) completeCopies++;
-    if (completeCopies === 2) return newestFirst.slice(index + 1);
+    const copy =
+      currentKeyFileNames.length === 0 ? undefined : await readRootCopy(store.storage, name, signal);
+    const belongsToThisStore = copy?.storeFile.store === store.id;
+    if (belongsToThisStore && currentKeyFileNames.every((each) => copy.files.has(KEYS_PREFIX + each)))
+      completeCopyCount++;
+    if (completeCopyCount === 2) return newestFirst.slice(index + 1);
   }
   return [];
 }
@@ -260,11 +264,11 @@ export async function removeKeyFiles(
   { now = new Date(), signal }: { readonly now?: Date; readonly signal?: AbortSignal } = {},
 ): Promise<string[]> {
   const { storage } = store;
-  const removedNames = new Set(
+  const alreadyMarkedDigests = new Set(
     (await listRootFiles(storage, signal)).map(({ name }) => parseRemovalMarkerName(stripKeysPrefix(name))),
   );
   for (const name of names) {
-    if (removedNames.has(digestInKeyFileName(name))) continue;
+    if (alreadyMarkedDigests.has(digestInKeyFileName(name))) continue;
     const marker = await createRemovalMarker(bundle, name, now);
     await storage.put(KEYS_PREFIX + marker.name, marker.bytes, { signal });
   }
@@ -348,7 +352,8 @@ async function readIntactRootFiles(
   const filesWithinLimit = listedFiles.filter(({ size }) => (bytes += size) <= MAX_BYTES);
   const contents = await mapConcurrently(filesWithinLimit, READ_CONCURRENCY, async ({ name }) => {
     const fileBytes =
-      knownFiles.get(name) ?? (await ignoreObjectError(getObject({ storage }, name, MAX_BYTES, signal)));
+      knownFiles.get(name) ??
+      (await ignoreObjectError(readUnverifiedObject({ storage }, name, MAX_BYTES, signal)));
     return fileBytes !== undefined && isIntactRootFile(name, fileBytes) ? ([[name, fileBytes]] as const) : [];
   });
   return new Map(contents.flat());
@@ -356,7 +361,7 @@ async function readIntactRootFiles(
 
 async function runBestEffort(
   { warn }: Store,
-  failed: string,
+  failureMessage: string,
   work: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
@@ -366,7 +371,7 @@ async function runBestEffort(
     if (!isKlosetError(error) && !timeout.aborted) throw error;
     // The surrounding operation has failed and closed the storage. It reports its own error.
     if (isStorageError(error) && error.code === 'storage.closed') return;
-    warn?.(`${failed}: ${describeError(error)}`);
+    warn?.(`${failureMessage}: ${describeError(error)}`);
   }
 }
 

@@ -18,7 +18,7 @@ import {
   removeKeyFiles,
   buildStoreFile,
 } from './root-file-copies.ts';
-import { openOwnerKeys, readKeyFiles } from '../key-management/open-keys.ts';
+import { decryptMasterKeysAsOwner, readKeyFiles } from '../key-management/open-keys.ts';
 import { decodeStoreFile, encodeRootCopy, encodeStoreFile } from './root-files.ts';
 import { openStore, type OpenStoreOptions } from './open-store.ts';
 import { type Store } from '../store/store.ts';
@@ -181,7 +181,8 @@ describe('kloset.json and the key files', () => {
     expect(warnings).toEqual([
       expect.stringMatching(/^kloset\.json is missing.* Its copy in clusters\/.* is used\.$/),
     ]);
-    for (const owner of [ALICE, BOB]) expect((await openOwnerKeys(store, owner)).store).toBe(test.store.id);
+    for (const owner of [ALICE, BOB])
+      expect((await decryptMasterKeysAsOwner(store, owner)).store).toBe(test.store.id);
     expect(await names(KEYS_PREFIX)).toEqual([]);
     await store.restoreRootFiles!();
     expect(await names()).toEqual(before);
@@ -197,7 +198,7 @@ describe('kloset.json and the key files', () => {
     await backUp('prod', new Date(Date.now() + 8 * DAY_MS));
     expect(await names(KEYS_PREFIX)).toContain(KEYS_PREFIX + bob);
     await test.storage.delete(KEYS_PREFIX + bob);
-    await openOwnerKeys(await open(), BOB);
+    await decryptMasterKeysAsOwner(await open(), BOB);
     expect(await names(KEYS_PREFIX)).toContain(KEYS_PREFIX + bob);
     expect(warnings).toEqual([expect.stringContaining(bob), expect.stringContaining(bob)]);
   });
@@ -217,7 +218,7 @@ describe('kloset.json and the key files', () => {
       advice: expect.stringContaining('--store-id') as string,
     });
     const store = await open({ expectedIds: () => Promise.resolve([test.store.id]) });
-    expect((await openOwnerKeys(store, ALICE)).store).toBe(test.store.id);
+    expect((await decryptMasterKeysAsOwner(store, ALICE)).store).toBe(test.store.id);
   });
 
   it('can be reconstructed from the store id, and the error suggests init only for an empty location', async () => {
@@ -226,7 +227,7 @@ describe('kloset.json and the key files', () => {
     const refusal = { code: 'store.not-a-store', advice: expect.not.stringContaining('init') as string };
     await expect(open()).rejects.toMatchObject(refusal);
     const store = await open({ expectedIds: () => Promise.resolve([test.store.id]) });
-    await openOwnerKeys(store, ALICE);
+    await decryptMasterKeysAsOwner(store, ALICE);
     await store.restoreRootFiles!();
     expect((await open()).id).toBe(test.store.id);
     await test.storage.delete(STORE_FILE);
@@ -269,26 +270,30 @@ describe('a key file that an owner removed', () => {
     expect(await copies()).toHaveLength(1);
     await test.storage.put(old!, oldCopy);
     await expire();
-    expect(await captureErrorCode(async () => openOwnerKeys(await open(), BOB))).toBe('key.wrong-passphrase');
+    expect(await captureErrorCode(async () => decryptMasterKeysAsOwner(await open(), BOB))).toBe(
+      'key.wrong-passphrase',
+    );
     await (
       await open()
     ).restoreRootFiles!();
     expect((await readKeyFiles(test.storage)).map(({ name }) => name)).not.toContain(bob);
     await test.storage.put(KEYS_PREFIX + bob, bytes);
-    expect(await captureErrorCode(async () => openOwnerKeys(await open(), BOB))).toBe('key.removed');
-    await openOwnerKeys(await open(), ALICE);
+    expect(await captureErrorCode(async () => decryptMasterKeysAsOwner(await open(), BOB))).toBe(
+      'key.removed',
+    );
+    await decryptMasterKeysAsOwner(await open(), ALICE);
     expect((await checkStore(test)).warnings).toEqual([expect.stringContaining(bob)]);
   });
 
   it('works again when its owner is added again', async () => {
     await removeKeyFiles(test.store, test.bundle, [bob]);
     await addOwner('bob', 'bob');
-    expect((await openOwnerKeys(await open(), BOB)).store).toBe(test.store.id);
+    expect((await decryptMasterKeysAsOwner(await open(), BOB)).store).toBe(test.store.id);
   });
 
   it('still works if its removal marker was not signed by an owner', async () => {
     await removeKeyFiles(test.store, { ...test.bundle, storeSecret: Buffer.alloc(32) }, [bob]);
     await test.storage.put(KEYS_PREFIX + bob, bytes);
-    expect((await openOwnerKeys(await open(), BOB)).store).toBe(test.store.id);
+    expect((await decryptMasterKeysAsOwner(await open(), BOB)).store).toBe(test.store.id);
   });
 });

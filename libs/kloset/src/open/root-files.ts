@@ -5,11 +5,11 @@ import * as z from 'zod';
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { clusterPrefix, KEYS_PREFIX, parseObjectName, STORE_FILE } from '../format/object-names.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
-import { verifyChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
+import { verifyAndStripChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
 import { requireKeyFileMatchesDigest, digestInKeyFileName } from '../keys/key-file.ts';
 import { parseRemovalMarkerName } from '../keys/key-removal-marker.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
-import { getObject, listWithinMemoryLimit } from '../store/read-object.ts';
+import { readUnverifiedObject, listWithinMemoryLimit } from '../store/read-object.ts';
 import { FORMAT_VERSION, SUITE } from '../objects/header.ts';
 
 /** The content of `kloset.json`, the unencrypted file that identifies a store. */
@@ -114,11 +114,11 @@ export function encodeRootCopy(
   now: Date,
 ): Uint8Array[] {
   const allFiles = [[STORE_FILE, encodeStoreFile(storeFile)] as const, ...files];
-  const base64 = Object.fromEntries(
+  const base64ByFileName = Object.fromEntries(
     allFiles.map(([name, bytes]) => [name, Buffer.from(bytes).toString('base64')]),
   );
   return appendChecksumTrailer([
-    Buffer.from(`${JSON.stringify({ format: 1, time: now.toISOString(), files: base64 })}\n`),
+    Buffer.from(`${JSON.stringify({ format: 1, time: now.toISOString(), files: base64ByFileName })}\n`),
   ]);
 }
 
@@ -129,7 +129,7 @@ export function encodeRootCopy(
 export function decodeRootCopy(bytes: Uint8Array, name: string): RootFilesCopy {
   const parsedCopy = parseJsonWithSchema(
     schema,
-    verifyChecksumTrailer(bytes, name),
+    verifyAndStripChecksumTrailer(bytes, name),
     name,
     'is not a copy of the root files of a store',
   );
@@ -149,7 +149,7 @@ export function isIntactRootFile(name: string, bytes: Uint8Array): boolean {
   if ((kind !== 'key' && kind !== 'epoch') || cluster !== '') return false;
   try {
     if (kind === 'key') requireKeyFileMatchesDigest(name.slice(KEYS_PREFIX.length), bytes);
-    else verifyChecksumTrailer(bytes, name);
+    else verifyAndStripChecksumTrailer(bytes, name);
     return true;
   } catch (error) {
     if (error instanceof KlosetStoreError) return false;
@@ -159,8 +159,7 @@ export function isIntactRootFile(name: string, bytes: Uint8Array): boolean {
 
 /**
  * Returns the root files that are missing from the store but present in one of `copies`. Key files with a removal
- * marker, in the store
- * or in a copy, are excluded.
+ * marker, in the store or in a copy, are excluded.
  *
  * @param listedNames the names of the root files in the store
  */
@@ -170,13 +169,13 @@ export function findLostRootFiles(
 ): Map<string, Buffer> {
   const allFiles = new Map(copies.flatMap(({ files }) => [...files]));
   const stripKeysPrefix = (name: string): string => name.slice(KEYS_PREFIX.length);
-  const removedNames = new Set(
+  const removedDigests = new Set(
     [...listedNames, ...allFiles.keys()].map((name) => parseRemovalMarkerName(stripKeysPrefix(name))),
   );
   return new Map(
     [...allFiles].filter(([name]) => {
-      const digits = digestInKeyFileName(stripKeysPrefix(name));
-      return !listedNames.has(name) && (digits === undefined || !removedNames.has(digits));
+      const keyFileDigest = digestInKeyFileName(stripKeysPrefix(name));
+      return !listedNames.has(name) && (keyFileDigest === undefined || !removedDigests.has(keyFileDigest));
     }),
   );
 }
@@ -196,7 +195,7 @@ export async function findRootCopies(
     expectedIds.length === 0 || expectedIds.includes(storeFile.store);
   const readableCopies: RootFilesCopy[] = [];
   const searchCluster = (cluster: string): Promise<RootFilesCopy | undefined> =>
-    findCopyInCluster(storage, cluster, isExpected, signal);
+    findBestRootCopy(storage, cluster, isExpected, signal);
   for await (const { result } of mapInOrder(
     await listClusterIds({ storage }),
     CLUSTER_CONCURRENCY,
@@ -212,7 +211,7 @@ export async function findRootCopies(
   return candidates;
 }
 
-async function findCopyInCluster(
+async function findBestRootCopy(
   storage: Storage,
   cluster: string,
   isExpected: (copy: RootFilesCopy) => boolean,
@@ -244,7 +243,7 @@ export async function readRootCopy(
   name: string,
   signal?: AbortSignal,
 ): Promise<RootFilesCopy | undefined> {
-  const pendingRead = getObject({ storage }, name, MAX_ROOT_COPY_BYTES, signal);
+  const pendingRead = readUnverifiedObject({ storage }, name, MAX_ROOT_COPY_BYTES, signal);
   return ignoreObjectError(pendingRead.then((bytes) => decodeRootCopy(bytes, name)));
 }
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { snapshotName } from '../format/object-names.ts';
+import { snapshotRecordName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { type Cluster, type ClusterListing, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
@@ -10,7 +10,7 @@ import {
   restartGracePeriod,
   readUnverifiedDeletionList,
 } from './deletion-lists.ts';
-import { findLastFlagDeletion, isIdleFlagId } from './idle-flags.ts';
+import { findLastFlagDeletionTime, isIdleFlagId } from './idle-flags.ts';
 
 /**
  * Prune holds no lock, so `copy`, `pin` and `forget --undo` use these functions to stay safe while one may be
@@ -35,25 +35,26 @@ export interface PruneWaitOptions {
  *
  * @throws `snapshot.not-found` if it has been deleted; StorageError; the signal's reason
  */
-export async function confirmSnapshotKept(
+export async function requireSnapshotSurvivesPrune(
   folder: Folder,
   snapshot: string,
   options: PruneWaitOptions = {},
 ): Promise<void> {
   const { storage } = folder.store;
   const recordExists = async (): Promise<boolean> =>
-    (await storage.stat(snapshotName(folder.id, snapshot))) !== undefined;
+    (await storage.stat(snapshotRecordName(folder.id, snapshot))) !== undefined;
   if (await recordExists()) {
     const lists = await listDeletionLists(folder, options.signal);
     const now = await readStoreClock(folder.store);
     const { digest } = buildDeletionEntryForRecord(snapshot);
-    const announcements = [Math.min(+now, findLastFlagDeletion(lists, 'records'))];
+    const announcementTimesMs = [Math.min(+now, findLastFlagDeletionTime(lists, 'records'))];
     for (const [id, writtenAt] of lists) {
       if (+now - +writtenAt >= getDeletionTimings(folder.store).settledMs) continue;
       if ((await tryReadDeletionList(folder, id)).some((each) => each.digest === digest))
-        announcements.push(+writtenAt);
+        announcementTimesMs.push(+writtenAt);
     }
-    if (!(await waitForRunningPrunes(folder, announcements, now, options)) || (await recordExists())) return;
+    if (!(await waitForRunningPrunes(folder, announcementTimesMs, now, options)) || (await recordExists()))
+      return;
   }
   throw new KlosetStoreError(
     'snapshot.not-found',
@@ -141,11 +142,12 @@ export async function protectFromPrune(
   options: PruneWaitOptions = {},
 ): Promise<ReusableObjects> {
   const { store } = folder;
-  const isOld = +(await store.storage.now()) - +before.since > getDeletionTimings(store).backupMs / 2;
-  const { since, listing, expiring } = isOld ? await listReusableObjects(folder, options) : before;
+  const isListingStale =
+    +(await store.storage.now()) - +before.since > getDeletionTimings(store).backupMs / 2;
+  const { since, listing, expiring } = isListingStale ? await listReusableObjects(folder, options) : before;
   const neededDigests = new Set(neededObjects.map(({ digest }) => digest));
   if (!expiring.some(({ digest }) => neededDigests.has(digest)))
-    return isOld ? { since, listing, expiring } : before;
+    return isListingStale ? { since, listing, expiring } : before;
   const lists = await listDeletionLists(folder, options.signal);
   // Protect all expiring objects, even those that this record does not need, so that the next copied snapshot does not
   // have to wait again.
@@ -164,34 +166,36 @@ export interface ListAfterCommitOptions extends PruneWaitOptions {
  * waits for a prune that may be deleting those objects. That is possible if the prune is freeing a full store, or if a
  * record was written too late, for example because the host was suspended.
  *
- * @param since for each new snapshot, when it started to rely on existing objects, by the store's clock, if that is known
+ * @param startTimesBySnapshot for each new snapshot, when it started to rely on existing objects, by the store's clock, if that is known
  */
-export async function listAfterCommit(
+export async function listObjectsAfterCommit(
   folder: Folder,
-  since: ReadonlyMap<string, Date | undefined>,
+  startTimesBySnapshot: ReadonlyMap<string, Date | undefined>,
   options: ListAfterCommitOptions = {},
 ): Promise<ClusterListing> {
   const listing = await listClusterObjects(folder, options.signal);
   const { backupMs, settledMs } = getDeletionTimings(folder.store);
   const getArrivalMs = (id: string): number => +(listing.arrivals.get(id) ?? NaN);
-  const getDurationMs = (id: string): number => getArrivalMs(id) - +(since.get(id) ?? NaN);
-  const isSafeBackup = (id: string): boolean => {
+  const getDurationMs = (id: string): number => getArrivalMs(id) - +(startTimesBySnapshot.get(id) ?? NaN);
+  const isBackupSafeFromPrune = (id: string): boolean => {
     if (options.backup === undefined || !(getDurationMs(id) <= backupMs / 2)) return false;
     // A prune that did not see the new record still saw the parent snapshot, and so keeps the reused objects. The
     // objects that the backup uploaded are too recent to be deleted.
     const { parent } = options.backup;
     return parent === undefined || getArrivalMs(parent) + settledMs <= getArrivalMs(id);
   };
-  const flagDeletion = findLastFlagDeletion(listing.deletionLists, 'data');
-  const announcements = [...since.keys()]
-    .filter((id) => flagDeletion + settledMs > getArrivalMs(id) && !isSafeBackup(id))
-    .map((id) => Math.min(flagDeletion, getArrivalMs(id)));
-  const isLate = [...since.keys()].some((id) => getDurationMs(id) > backupMs);
-  if (!isLate && announcements.length === 0) return listing;
-  const lists = isLate ? [...(await listDeletionLists(folder, options.signal)).values()] : [];
+  const flagDeletedAtMs = findLastFlagDeletionTime(listing.deletionLists, 'data');
+  const announcementTimesMs = [...startTimesBySnapshot.keys()]
+    .filter((id) => flagDeletedAtMs + settledMs > getArrivalMs(id) && !isBackupSafeFromPrune(id))
+    .map((id) => Math.min(flagDeletedAtMs, getArrivalMs(id)));
+  const hasLateCommit = [...startTimesBySnapshot.keys()].some((id) => getDurationMs(id) > backupMs);
+  if (!hasLateCommit && announcementTimesMs.length === 0) return listing;
+  const deletionListTimes = hasLateCommit
+    ? [...(await listDeletionLists(folder, options.signal)).values()]
+    : [];
   await waitForRunningPrunes(
     folder,
-    [...announcements, ...lists],
+    [...announcementTimesMs, ...deletionListTimes],
     await readStoreClock(folder.store),
     options,
   );

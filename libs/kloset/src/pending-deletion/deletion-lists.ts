@@ -142,14 +142,14 @@ export class DeletionLists {
   }
 
   /**
-   * Returns the lists written before `before` that are obsolete: `isOpen` (still pending deletion) is false
+   * Returns the lists written before `before` that are obsolete: `isStillPending` (still pending deletion) is false
    * for all of their objects.
    */
-  findObsolete(before: Date, isOpen: (object: NeededObject, writtenAt: Date) => boolean): string[] {
+  findObsolete(before: Date, isStillPending: (object: NeededObject, writtenAt: Date) => boolean): string[] {
     return [...this.#lists].flatMap(([id, list]) =>
       list !== undefined &&
       list.written <= before &&
-      !list.objects.some((object) => isOpen(object, list.written))
+      !list.objects.some((object) => isStillPending(object, list.written))
         ? [id]
         : [],
     );

@@ -39,7 +39,7 @@ export function isIdleFlagId(id: string): boolean {
  * Returns the latest time at which a prune may have deleted the flag, in milliseconds by the store's clock. That is
  * `Infinity` while the flag is missing, and `-Infinity` if no prune has ever deleted it.
  */
-export function findLastFlagDeletion(lists: ListTimes, flag: IdleFlag): number {
+export function findLastFlagDeletionTime(lists: ListTimes, flag: IdleFlag): number {
   const baseline = lists.get(FLAG_BASELINE);
   const writtenAt = +(lists.get(IDLE_FLAGS[flag]) ?? Infinity);
   return baseline !== undefined && writtenAt > +baseline + FLAG_TOLERANCE_MS ? writtenAt : -Infinity;

@@ -2,7 +2,7 @@ import { checkStore } from '../check/check-store.ts';
 import { putChunk, putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { encodeBlocksPayload } from '../format/bucket-and-block-payloads.ts';
-import { chunkName, clusterPrefix, snapshotName } from '../format/object-names.ts';
+import { chunkName, clusterPrefix, snapshotRecordName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
@@ -76,10 +76,10 @@ const isThere = async ({ summary }: SnapshotParts): Promise<boolean> =>
   (await listClusterObjects(cluster)).snapshots.includes(summary.id);
 /** Writes the record again, as a copy does. */
 async function copyBack({ summary }: SnapshotParts, record: Buffer): Promise<void> {
-  await test.storage.put(snapshotName(cluster.id, summary.id), record);
+  await test.storage.put(snapshotRecordName(cluster.id, summary.id), record);
 }
 const readRecordFor = ({ summary }: SnapshotParts): Promise<Buffer> =>
-  test.storage.get(snapshotName(cluster.id, summary.id));
+  test.storage.get(snapshotRecordName(cluster.id, summary.id));
 
 describe('operations that overlap with a prune', () => {
   it('may upload an object again that other prunes have deleted since this one listed it', async () => {

@@ -1,12 +1,12 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
-import { markerName, snapshotName } from '../format/object-names.ts';
-import { isPinned, readMarkers } from '../markers/markers.ts';
-import { type History, findAlwaysKept } from '../retention/snapshot-history.ts';
+import { markerName, snapshotRecordName } from '../format/object-names.ts';
+import { isPinned, readValidMarkers } from '../markers/markers.ts';
+import { type History, findAlwaysKeptSnapshots } from '../retention/snapshot-history.ts';
 import { findAnomaly } from '../retention/anomalies.ts';
 import { buildDeletionEntryForRecord } from '../pending-deletion/deletion-lists.ts';
-import { announceWithFlag, filterWithoutOldLists } from './full-store.ts';
+import { announceByDeletingIdleFlag, filterDeletableWithoutNewList } from './full-store.ts';
 import { type PruneListing } from './list-for-prune.ts';
-import { listRequiredError, notDeletedError, tooSlowError } from './prune-errors.ts';
+import { deletionNeedsWritableStoreError, notDeletedError, tooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 
 export async function deleteForgottenRecords(
@@ -28,7 +28,7 @@ export async function deleteForgottenRecords(
     return;
   }
   const allSnapshots = [...presentSnapshots, ...forgotten].sort((a, b) => +a.time - +b.time);
-  const keepReasons = await findAlwaysKept(run.cluster, allSnapshots, folder.snapshots);
+  const keepReasons = await findAlwaysKeptSnapshots(run.cluster, allSnapshots, folder.snapshots);
   const hasVerifiedSnapshot = presentSnapshots.some(({ worth }) => worth === 2);
   const removableIds = candidates.filter((id) => {
     const reasons = [
@@ -42,22 +42,29 @@ export async function deleteForgottenRecords(
   while (remainingIds.length > 0) {
     const remainingIdSet = new Set(remainingIds);
     const isNeeded = run.needs.usedBy([...run.records].filter((id) => !remainingIdSet.has(id)));
-    const isNeededByDeleted = run.needs.usedBy(remainingIds);
-    const announcement = [
+    const isNeededByForgotten = run.needs.usedBy(remainingIds);
+    const deletionListEntries = [
       ...remainingIds.map(buildDeletionEntryForRecord),
       ...run.needs.all.filter(
         ({ kind, digest }) =>
-          folder[kind].has(digest) && isNeededByDeleted(kind, digest) && !isNeeded(kind, digest),
+          folder[kind].has(digest) && isNeededByForgotten(kind, digest) && !isNeeded(kind, digest),
       ),
     ];
     let flagDeletedAt: Date | undefined;
-    if (!(await run.tryWriting(() => run.announceDeletions(announcement)))) {
-      flagDeletedAt = await announceWithFlag(run, 'records');
+    if (!(await run.tryWriting(() => run.announceDeletions(deletionListEntries)))) {
+      flagDeletedAt = await announceByDeletingIdleFlag(run, 'records');
       if (flagDeletedAt === undefined) break;
-      const unlistedIds = await filterWithoutOldLists(run, folder, remainingIds, flagDeletedAt);
-      if (unlistedIds.length < remainingIds.length)
-        run.recordFailure(listRequiredError(remainingIds.length - unlistedIds.length));
-      remainingIds = unlistedIds;
+      const idsDeletableWithoutList = await filterDeletableWithoutNewList(
+        run,
+        folder,
+        remainingIds,
+        flagDeletedAt,
+      );
+      if (idsDeletableWithoutList.length < remainingIds.length)
+        run.recordFailure(
+          deletionNeedsWritableStoreError(remainingIds.length - idsDeletableWithoutList.length),
+        );
+      remainingIds = idsDeletableWithoutList;
     }
     remainingIds = await filterStillForgotten(run, remainingIds);
     const previousCount = remainingIds.length;
@@ -79,7 +86,7 @@ export async function deleteForgottenRecords(
 }
 
 async function deleteRecord(run: PruneRun, id: string, folder: PruneListing): Promise<void> {
-  if (!(await run.removals.delete(snapshotName(run.cluster.id, id), folder.record.get(id)))) return;
+  if (!(await run.removals.delete(snapshotRecordName(run.cluster.id, id), folder.record.get(id)))) return;
   run.removals.countFreed(folder.record.get(id)!.size);
   run.removed.push(id);
   run.records.delete(id);
@@ -100,7 +107,7 @@ async function filterStillForgotten(run: PruneRun, ids: readonly string[]): Prom
     return new Set(ids.filter((id) => existingIds.has(markerName(run.cluster.id, kind, id))));
   };
   const forgottenIds = await listMarkerIds('forgotten');
-  const pins = await readMarkers(run.cluster, 'pinned', [...(await listMarkerIds('pinned'))]);
+  const pins = await readValidMarkers(run.cluster, 'pinned', [...(await listMarkerIds('pinned'))]);
   return ids.filter((id) => {
     const pin = pins.get(id);
     const isKept = pin !== undefined && isPinned(pin);

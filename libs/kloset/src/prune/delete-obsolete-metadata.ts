@@ -14,7 +14,7 @@ import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 export async function deleteObsoleteMetadata(
   run: PruneRun,
   folder: PruneListing,
-  began: Date,
+  pruneStartedAt: Date,
 ): Promise<void> {
   const existingIds = new Set(folder.snapshots.filter((id) => !run.removed.includes(id)));
   const { markers } = folder;
@@ -25,20 +25,20 @@ export async function deleteObsoleteMetadata(
     run.cluster,
     markers.replaced.filter((digest) => !run.replacements.has(digest)),
   );
-  const replacedDigests = markers.replaced
+  const obsoleteReplacementMarkers = markers.replaced
     .filter(
       (digest) =>
         restoredDigests.has(digest) || (!run.isNeeded('table', digest) && !run.isNeeded('chunk', digest)),
     )
     .map((digest) => markerName(run.cluster.id, 'replaced', digest));
-  const copies = await findObsoleteRootCopies(run.cluster, folder.roots, run.options.signal);
-  const obsoleteLists = findObsoleteLists(run, folder, began);
-  const isRecent =
+  const obsoleteRootCopies = await findObsoleteRootCopies(run.cluster, folder.roots, run.options.signal);
+  const obsoleteLists = findObsoleteDeletionLists(run, folder, pruneStartedAt);
+  const canDeleteLists =
     obsoleteLists.length > 0 &&
-    (await run.isYoungerThan(began, getDeletionTimings(run.cluster.store).backupMs));
-  const lists = isRecent ? obsoleteLists.map((id) => deletionListName(run.cluster.id, id)) : [];
+    (await run.isYoungerThan(pruneStartedAt, getDeletionTimings(run.cluster.store).backupMs));
+  const lists = canDeleteLists ? obsoleteLists.map((id) => deletionListName(run.cluster.id, id)) : [];
   await forEachConcurrently(
-    [...orphanedMarkers, ...replacedDigests, ...copies, ...lists],
+    [...orphanedMarkers, ...obsoleteReplacementMarkers, ...obsoleteRootCopies, ...lists],
     { atOnce: DELETE_CONCURRENCY },
     async (name) => {
       await run.removals.delete(name, undefined);
@@ -54,13 +54,13 @@ export async function deleteObsoleteMetadata(
  * Finds deletion lists whose objects are all gone or needed again. None is returned while another prune may
  * be running, because a copy must be able to see what that prune deletes.
  */
-function findObsoleteLists(run: PruneRun, folder: PruneListing, began: Date): string[] {
+function findObsoleteDeletionLists(run: PruneRun, folder: PruneListing, pruneStartedAt: Date): string[] {
   const { graceMs, settledMs } = getDeletionTimings(run.cluster.store);
   const isPruneRunning = [...folder.deletionLists.values()].some(
-    ({ modified }) => +began - +modified < settledMs,
+    ({ modified }) => +pruneStartedAt - +modified < settledMs,
   );
   if (isPruneRunning) return [];
-  return run.lists.findObsolete(new Date(+began - graceMs), ({ kind, digest }, written) => {
+  return run.lists.findObsolete(new Date(+pruneStartedAt - graceMs), ({ kind, digest }, written) => {
     const info = folder[kind].get(digest);
     return info !== undefined && info.modified < written && !run.isNeeded(kind, digest);
   });

@@ -1,12 +1,17 @@
 import { type Cluster, withoutCacheOrOlderVersions } from '../cluster/cluster-folder.ts';
 import { type ListedSegment } from '../change-log/list-change-log.ts';
 import { SEGMENT_BYTES } from '../change-log/segment.ts';
-import { decodeValidHeaders } from '../change-log/object-headers.ts';
+import { decodeUnrevokedHeaders } from '../change-log/object-headers.ts';
 import { listSegmentsInObject } from '../change-log/segment-objects.ts';
-import { openSegments } from '../change-log/segment-rows.ts';
+import { decodeAndVerifySegments } from '../change-log/segment-rows.ts';
 import { ignoreObjectError } from '../errors.ts';
-import { batchOfId, batchPrefix, createRollUpLookup, SERIES_MS } from '../format/change-log-names.ts';
-import { changeLogObjectName, isJoinedId, parseIdTime } from '../format/object-names.ts';
+import {
+  parseBatchFromRecentId,
+  batchPrefix,
+  createRollUpLookup,
+  SERIES_MS,
+} from '../format/change-log-names.ts';
+import { changeLogObjectName, isMergedObjectId, parseIdTime } from '../format/object-names.ts';
 import { readObject } from '../store/read-object.ts';
 import { SETTLED_MS } from './join-segments.ts';
 
@@ -36,14 +41,14 @@ export async function deleteRolledUpSegments(
 ): Promise<RemainingSegments> {
   const uncoveredSegments: ListedSegment[] = [];
   let refusedFromMs = Infinity;
-  const segmentsBySeries = [...Map.groupBy(recent, ({ id }) => batchOfId(id).series)].sort(([a], [b]) =>
-    a < b ? -1 : 1,
+  const segmentsBySeries = [...Map.groupBy(recent, ({ id }) => parseBatchFromRecentId(id).series)].sort(
+    ([a], [b]) => (a < b ? -1 : 1),
   );
-  for (const [series, members] of segmentsBySeries) {
+  for (const [series, seriesSegments] of segmentsBySeries) {
     // A merged object has the time of its last segment, which may be an hour later than the roll-up.
     const nearbySegments = ordinary.filter(({ id }) => {
       const ageMs = +parseIdTime(id) - +parseIdTime(series);
-      return ageMs >= 0 && ageMs < (isJoinedId(id) ? 2 : 1) * SERIES_MS;
+      return ageMs >= 0 && ageMs < (isMergedObjectId(id) ? 2 : 1) * SERIES_MS;
     });
     const candidates: { readonly id: string; readonly object: ListedSegment }[] = [];
     for (const object of nearbySegments)
@@ -51,12 +56,14 @@ export async function deleteRolledUpSegments(
         candidates.push({ id, object });
     const findRollUp = createRollUpLookup(candidates.sort((a, b) => +a.object.modified - +b.object.modified));
     const intactIds = new Map<ListedSegment, ReadonlySet<string>>();
-    for (const batch of Map.groupBy(members, ({ id }) => batchPrefix(batchOfId(id))).values()) {
-      const { id, object } = findRollUp(batchOfId(batch[0]!.id))?.rollUp ?? {};
+    for (const batch of Map.groupBy(seriesSegments, ({ id }) =>
+      batchPrefix(parseBatchFromRecentId(id)),
+    ).values()) {
+      const { id, object } = findRollUp(parseBatchFromRecentId(batch[0]!.id))?.rollUp ?? {};
       if (object !== undefined && (refusedFromMs < Infinity || +now - +object.modified < SETTLED_MS))
         continue;
       if (object !== undefined && !intactIds.has(object))
-        intactIds.set(object, await readIntactIds(cluster, object, signal));
+        intactIds.set(object, await readIntactSegmentIds(cluster, object, signal));
       if (object === undefined || !intactIds.get(object)!.has(id!)) uncoveredSegments.push(...batch);
       else if (!(await remove(batch))) refusedFromMs = +parseIdTime(series);
     }
@@ -65,14 +72,14 @@ export async function deleteRolledUpSegments(
 }
 
 /** Reads and verifies a whole object, and returns the ids of the segments in it that readers accept. */
-async function readIntactIds(
+async function readIntactSegmentIds(
   cluster: Cluster,
   object: ListedSegment,
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
   const openAndListIds = (bytes: Buffer): string[] => {
-    openSegments(cluster, object.id, bytes);
-    return decodeValidHeaders(cluster, object, bytes).map(({ id }) => id);
+    decodeAndVerifySegments(cluster, object.id, bytes);
+    return decodeUnrevokedHeaders(cluster, object, bytes).map(({ id }) => id);
   };
   const { store } = withoutCacheOrOlderVersions(cluster);
   const name = changeLogObjectName(cluster.id, object.id);

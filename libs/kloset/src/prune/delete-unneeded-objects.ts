@@ -20,9 +20,10 @@ export async function deleteDueObjects(run: PruneRun, folder: PruneListing, now:
     const pendingSince = run.lists.pendingSince(object.digest, modified);
     if (pendingSince === undefined || run.announcedDigests.has(object.digest)) continue;
     const deletableAt = new Date(+pendingSince + graceMs);
-    const paidUntil = new Date(+modified + getMinimumStorageDays(storageClass) * DAY_MS);
+    const minimumStorageEnd = new Date(+modified + getMinimumStorageDays(storageClass) * DAY_MS);
     if (now < deletableAt) run.removals.recordPostponed('grace', [object], deletableAt);
-    else if (paidUntil > now) run.removals.recordPostponed('minimum-storage', [object], paidUntil);
+    else if (minimumStorageEnd > now)
+      run.removals.recordPostponed('minimum-storage', [object], minimumStorageEnd);
     else remainingObjects.push(object);
   }
   while (remainingObjects.length > 0) {
@@ -33,7 +34,7 @@ export async function deleteDueObjects(run: PruneRun, folder: PruneListing, now:
     await refreshRecordsAndLists(run);
     remainingObjects = remainingObjects.filter(
       (object) =>
-        currentListing[object.kind].has(object.digest) && isGracePeriodOver(run, currentListing, object, now),
+        currentListing[object.kind].has(object.digest) && isDueForDeletion(run, currentListing, object, now),
     );
     const previousCount = remainingObjects.length;
     while (remainingObjects.length > 0 && (await run.isYoungerThan(refreshedAt, freshMs))) {
@@ -54,7 +55,7 @@ export async function deleteObject(run: PruneRun, object: NeededObject): Promise
   if (await run.removals.delete(name, object)) run.removals.countFreed(object.size);
 }
 
-export function isGracePeriodOver(
+export function isDueForDeletion(
   run: PruneRun,
   folder: PruneListing,
   { kind, digest }: NeededObject,

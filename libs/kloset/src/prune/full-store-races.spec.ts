@@ -7,8 +7,8 @@ import {
   type ClusterListing,
   listClusterObjects,
 } from '../cluster/cluster-folder.ts';
-import { deletionListName, snapshotName } from '../format/object-names.ts';
-import { listAfterCommit } from '../pending-deletion/concurrent-prune.ts';
+import { deletionListName, snapshotRecordName } from '../format/object-names.ts';
+import { listObjectsAfterCommit } from '../pending-deletion/concurrent-prune.ts';
 import { FLAG_BASELINE, IDLE_FLAGS, writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
 import { forgetSnapshot, pinSnapshot, unforget } from '../retention/pin-or-forget-one.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
@@ -65,7 +65,7 @@ const commit =
   async (folder, onWait) => {
     const snapshot = await backUp(3, old);
     const backup = isBackup ? { parent: old.summary.id } : undefined;
-    const listing = await listAfterCommit(folder, new Map([[snapshot.summary.id, clock.now]]), {
+    const listing = await listObjectsAfterCommit(folder, new Map([[snapshot.summary.id, clock.now]]), {
       onWait,
       backup,
     });
@@ -187,7 +187,7 @@ describe('after a prune has deleted the idle flag for data, a commit', () => {
     const since = new Date(+clock.now - durationMs);
     const { summary } = await backUp(9, parent);
     const waited: string[] = [];
-    await listAfterCommit(cluster, new Map([[summary.id, since]]), {
+    await listObjectsAfterCommit(cluster, new Map([[summary.id, since]]), {
       backup: isBackup ? { parent: parent?.summary.id } : undefined,
       onWait: (sentence) => waited.push(sentence),
     });
@@ -203,7 +203,7 @@ describe('after a prune has deleted the idle flag for data, a commit', () => {
   });
 
   it('of a backup waits if its parent has been deleted', async () => {
-    await test.storage.delete(snapshotName(cluster.id, newest.summary.id));
+    await test.storage.delete(snapshotRecordName(cluster.id, newest.summary.id));
     expect(await waits(newest, true)).toBe(true);
   });
 

@@ -3,11 +3,11 @@ import { checkStore } from '../check/check-store.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { type Cluster, clusterByName, listClusterObjects } from '../cluster/cluster-folder.ts';
-import { deletionListName, snapshotName, SPACE_PROBE } from '../format/object-names.ts';
-import { deferMarkersIfFull } from '../markers/deferred-markers.ts';
+import { deletionListName, snapshotRecordName, SPACE_PROBE } from '../format/object-names.ts';
+import { withMarkersBufferedIfFull } from '../markers/deferred-markers.ts';
 import { putDeletionList } from '../pending-deletion/deletion-lists.ts';
 import {
-  findLastFlagDeletion,
+  findLastFlagDeletionTime,
   FLAG_BASELINE,
   IDLE_FLAGS,
   isIdleFlagId,
@@ -63,7 +63,7 @@ async function forgetAndPrune(
       await test.storage.delete(name);
     },
   };
-  const store = deferMarkersIfFull({ ...test.store, storage });
+  const store = withMarkersBufferedIfFull({ ...test.store, storage });
   for (const { summary } of snapshots) await forgetSnapshot({ ...cluster, store }, summary.id, clock.now);
   return (await prune(store, test.ring, { now: () => clock.now })).clusters[0]!;
 }
@@ -111,7 +111,7 @@ describe('prune in a store that rejects every write', () => {
   it('deletes the objects of an unfinished backup only when they are a day old', async () => {
     await backUp(1, 30);
     const unfinished = await backUp(2, 23);
-    await test.storage.delete(snapshotName(cluster.id, unfinished.summary.id));
+    await test.storage.delete(snapshotRecordName(cluster.id, unfinished.summary.id));
     await forgetAndPrune([]);
     expect(await countStoredObjects(unfinished)).toBe(3);
     advanceHours(2);
@@ -126,7 +126,7 @@ describe('prune in a store that rejects every write', () => {
     await forgetAndPrune([old]);
     advanceHours(47);
     await backUp(3, 2);
-    await test.storage.delete(snapshotName(cluster.id, next.summary.id));
+    await test.storage.delete(snapshotRecordName(cluster.id, next.summary.id));
     freeBytes = 0;
     await forgetAndPrune([]);
     expect(await countStoredObjects(old)).toBe(0);
@@ -221,7 +221,7 @@ describe('prune in a store that rejects every write', () => {
     });
     expect({ waiting, warnings }).toMatchObject({ waiting: [{ why: 'grace', objects: 3 }], warnings: [] });
     const { deletionLists } = await listClusterObjects(cluster);
-    expect(findLastFlagDeletion(deletionLists, 'data')).toBe(+clock.now);
+    expect(findLastFlagDeletionTime(deletionLists, 'data')).toBe(+clock.now);
     expect([...deletionLists.keys()].filter((id) => !isIdleFlagId(id))).toHaveLength(1);
   });
 

@@ -14,9 +14,9 @@ import {
   writeMissingIdleFlags,
 } from '../pending-deletion/idle-flags.ts';
 import { getDeletionTimings, readStoreClock, type Store } from '../store/store.ts';
-import { deleteObject, isGracePeriodOver, listUnneededObjects } from './delete-unneeded-objects.ts';
+import { deleteObject, isDueForDeletion, listUnneededObjects } from './delete-unneeded-objects.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
-import { cannotAnnounceError, tooSlowError } from './prune-errors.ts';
+import { cannotAnnounceDeletionsError, tooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 import { refreshRecordsAndLists } from './read-records.ts';
 
@@ -41,7 +41,10 @@ const PROBE_BYTES = 8 * 1024 * 1024;
 const MIN_BASELINE_AGE_MS = 2 * FLAG_TOLERANCE_MS;
 
 /** Whether the store rejects a chunk for lack of space. False if that cannot be tested. */
-export async function rejectsChunks({ storage }: Store, signal: AbortSignal | undefined): Promise<boolean> {
+export async function isStoreTooFullForChunk(
+  { storage }: Store,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
   try {
     // If an earlier probe is locked, this fails, so a store never keeps more than one.
     await storage.delete(SPACE_PROBE, { signal });
@@ -59,7 +62,7 @@ export async function rejectsChunks({ storage }: Store, signal: AbortSignal | un
  *
  * @returns the time of the announcement by the store's clock, or undefined after it has recorded a failure in `run`
  */
-export async function announceWithFlag(run: PruneRun, flag: IdleFlag): Promise<Date | undefined> {
+export async function announceByDeletingIdleFlag(run: PruneRun, flag: IdleFlag): Promise<Date | undefined> {
   const { cluster, options } = run;
   const { signal } = options;
   try {
@@ -73,7 +76,7 @@ export async function announceWithFlag(run: PruneRun, flag: IdleFlag): Promise<D
     return announcedAt;
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
-    run.recordFailure(cannotAnnounceError(error));
+    run.recordFailure(cannotAnnounceDeletionsError(error));
     return undefined;
   }
 }
@@ -82,7 +85,7 @@ export async function announceWithFlag(run: PruneRun, flag: IdleFlag): Promise<D
  * Selects the records that can be deleted without putting their objects on a new deletion list. If an old list names one of
  * a record's objects, the grace period could end while a backup still uses the record as its parent.
  */
-export async function filterWithoutOldLists(
+export async function filterDeletableWithoutNewList(
   run: PruneRun,
   folder: PruneListing,
   ids: readonly string[],
@@ -104,21 +107,21 @@ export async function filterWithoutOldLists(
 /**
  * Lists the unneeded objects of `folder` that can be deleted in a full store.
  *
- * @param before the listing from before this run deleted any record
+ * @param initialListing the listing from before this run deleted any record
  */
 export function listFreeableObjects(
   run: PruneRun,
   folder: PruneListing,
-  before: PruneListing,
+  initialListing: PruneListing,
   now: Date,
 ): NeededObject[] {
-  const { parents, writtenBefore } = findPossibleParents(run, before, now);
+  const { parents, writtenBefore } = findPossibleParentSnapshots(run, initialListing, now);
   const isNeededByParent = run.needs.usedBy(parents);
   return listUnneededObjects(run, folder).filter(
     (object) =>
       !isNeededByParent(object.kind, object.digest) &&
       (folder[object.kind].get(object.digest)!.modified < writtenBefore ||
-        isGracePeriodOver(run, folder, object, now)),
+        isDueForDeletion(run, folder, object, now)),
   );
 }
 
@@ -127,12 +130,16 @@ export function listFreeableObjects(
  *
  * @returns a new listing without the objects that it tried to delete
  */
-export async function freeSpace(run: PruneRun, before: PruneListing, now: Date): Promise<PruneListing> {
+export async function deleteFreeableObjects(
+  run: PruneRun,
+  initialListing: PruneListing,
+  now: Date,
+): Promise<PruneListing> {
   const folder = await listForPrune(run.cluster, run.options.signal);
   const remainingListing = { ...folder, chunk: new Map(folder.chunk), table: new Map(folder.table) };
-  let remainingObjects = listFreeableObjects(run, folder, before, now);
+  let remainingObjects = listFreeableObjects(run, folder, initialListing, now);
   while (remainingObjects.length > 0) {
-    const announcedAt = await announceWithFlag(run, 'data');
+    const announcedAt = await announceByDeletingIdleFlag(run, 'data');
     if (announcedAt === undefined) break;
     // List the records twice, because a listing is not atomic. A single listing can miss both a new record and its
     // parent, if another prune deletes the parent meanwhile.
@@ -162,7 +169,7 @@ async function filterStillUnneeded(run: PruneRun, objects: readonly NeededObject
  * `backupMs`. Such a parent may have been deleted by an earlier run. Its objects were then either written after
  * `writtenBefore`, or inherited from the oldest of `parents`.
  */
-function findPossibleParents(
+function findPossibleParentSnapshots(
   run: PruneRun,
   { snapshots, arrivals }: PruneListing,
   now: Date,

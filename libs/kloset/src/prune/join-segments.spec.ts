@@ -3,7 +3,7 @@ import { jest } from '@jest/globals';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { changeLogObjectName, isJoinedId } from '../format/object-names.ts';
+import { changeLogObjectName, isMergedObjectId } from '../format/object-names.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { clusterByName, type Cluster } from '../cluster/cluster-folder.ts';
@@ -12,7 +12,7 @@ import { joinSegments } from '../change-log/joined-segments.ts';
 import { readSegmentHeaders } from '../change-log/segment-headers.ts';
 import { listSegmentObjects } from '../change-log/list-change-log.ts';
 import { listSegments } from '../change-log/segment-objects.ts';
-import { readSegment, readSegmentRows } from '../change-log/segment-rows.ts';
+import { readSegment, readSegmentChunk } from '../change-log/segment-rows.ts';
 import { planRepair } from '../repair/plan-repair.ts';
 import { repair } from '../repair/repair.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
@@ -67,7 +67,7 @@ async function run(): Promise<PrunedCluster> {
 }
 const objects = async (): Promise<{ single: string[]; joined: string[] }> => {
   const ids = (await listSegmentObjects(cluster)).map(({ id }) => id);
-  return { single: ids.filter((id) => !isJoinedId(id)), joined: ids.filter(isJoinedId) };
+  return { single: ids.filter((id) => !isMergedObjectId(id)), joined: ids.filter(isMergedObjectId) };
 };
 async function collect<Of>(items: AsyncIterable<Of>): Promise<Of[]> {
   const all: Of[] = [];
@@ -156,7 +156,7 @@ describe('joining change-log segments', () => {
     expect((await objects()).single).toEqual(ids);
     // A segment that is damaged in the joined object is read from its single object.
     for await (const head of readSegmentHeaders(cluster, BEGIN))
-      expect((await readSegmentRows(cluster, head)).length).toBe(head.rows.size);
+      expect((await readSegmentChunk(cluster, head)).length).toBe(head.rows.size);
   });
 
   it('waits for locked single segments, which readers no longer need', async () => {
@@ -187,7 +187,7 @@ describe('joining change-log segments', () => {
       await run();
     }
     expect((await objects()).single).toEqual([]);
-    for (const head of heads) expect((await readSegmentRows(cluster, head)).length).toBe(head.rows.size);
+    for (const head of heads) expect((await readSegmentChunk(cluster, head)).length).toBe(head.rows.size);
     jest.spyOn(test.storage, 'list').mockImplementationOnce(async function* () {
       yield* await Promise.resolve(listed);
     });

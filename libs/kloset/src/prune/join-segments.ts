@@ -1,16 +1,21 @@
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import { ignoreObjectError } from '../errors.ts';
-import { changeLogObjectName, getIdHour, isJoinedId, getSegmentId } from '../format/object-names.ts';
+import {
+  changeLogObjectName,
+  getIdHourPrefix,
+  isMergedObjectId,
+  getSegmentId,
+} from '../format/object-names.ts';
 import { type Cluster, withoutCacheOrOlderVersions } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
-import { SEGMENT_BYTES, openSegment, splitSegmentObject } from '../change-log/segment.ts';
+import { SEGMENT_BYTES, decodeAndVerifySegment, splitSegmentObject } from '../change-log/segment.ts';
 import { joinSegments, type JoinedSegment } from '../change-log/joined-segments.ts';
 import { readHeadersOfObject } from '../change-log/object-headers.ts';
 import { type ListedSegment } from '../change-log/list-change-log.ts';
-import { openSegments } from '../change-log/segment-rows.ts';
+import { decodeAndVerifySegments } from '../change-log/segment-rows.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
 import { rejoinIntactSegments } from '../repair/rejoin-segments.ts';
-import { isRecentId } from '../format/change-log-names.ts';
+import { isRecentSegmentId } from '../format/change-log-names.ts';
 
 /** How long single segments are kept after they were joined, for readers that listed them earlier. */
 export const SETTLED_MS = 3_600_000;
@@ -48,22 +53,23 @@ export async function joinOldSegments(
 ): Promise<readonly Covered[]> {
   const isOldEnoughToJoin = ({ modified }: ListedSegment): boolean => +now - +modified >= SETTLED_MS;
   const renewedObjects = await renewSignaturesAfterRotation(cluster, listed, now, signal);
-  const coveredObjects = renewedObjects.filter(({ by }) => isOldEnoughToJoin(by));
-  for (const hour of Map.groupBy(listed, ({ id }) => getIdHour(id)).values()) {
+  const redundantObjectGroups = renewedObjects.filter(({ by }) => isOldEnoughToJoin(by));
+  for (const objectsOfHour of Map.groupBy(listed, ({ id }) => getIdHourPrefix(id)).values()) {
     signal?.throwIfAborted();
-    const joinedObjects = hour.filter(({ id }) => isJoinedId(id));
-    let singleSegments = hour.filter(({ id }) => !isJoinedId(id));
+    const joinedObjects = objectsOfHour.filter(({ id }) => isMergedObjectId(id));
+    let singleSegments = objectsOfHour.filter(({ id }) => !isMergedObjectId(id));
     for (const joinedObject of singleSegments.length === 0 ? [] : joinedObjects) {
       const containedIds = await readSegmentIds(cluster, joinedObject, signal);
       const segments = singleSegments.filter(({ id }) => containedIds.has(getSegmentId(id)));
       if (segments.length > 0 && isOldEnoughToJoin(joinedObject))
-        coveredObjects.push({ by: joinedObject, segments });
+        redundantObjectGroups.push({ by: joinedObject, segments });
       singleSegments = singleSegments.filter(({ id }) => !containedIds.has(getSegmentId(id)));
     }
     if (!singleSegments.every(isOldEnoughToJoin)) continue;
-    for (const part of groupBySize(singleSegments)) await writeJoinedObject(cluster, part, signal);
+    for (const part of splitIntoSizeLimitedGroups(singleSegments))
+      await writeJoinedObject(cluster, part, signal);
   }
-  return coveredObjects;
+  return redundantObjectGroups;
 }
 
 /**
@@ -81,12 +87,12 @@ async function renewSignaturesAfterRotation(
   const epochStarts = cluster.ring.epochs.slice(1).map(({ created }) => Date.parse(created));
   const rotatedAtMs = epochStarts.findLast((each) => each <= now.getTime()) ?? -Infinity;
   const predatesRotation = ({ modified }: ListedSegment): boolean => modified.getTime() < rotatedAtMs;
-  const joinedObjects = listed.filter(({ id }) => isJoinedId(id));
+  const joinedObjects = listed.filter(({ id }) => isMergedObjectId(id));
   const signedObjectsByHour = Map.groupBy(
     joinedObjects.filter((each) => !predatesRotation(each)),
-    ({ id }) => getIdHour(id),
+    ({ id }) => getIdHourPrefix(id),
   );
-  const coveredObjects: Covered[] = [];
+  const redundantObjectGroups: Covered[] = [];
   const limits = {
     atOnce: READ_CONCURRENCY,
     bytes: 2 * MAX_BYTES,
@@ -96,13 +102,13 @@ async function renewSignaturesAfterRotation(
     const containingObject = await findContainingObject(
       cluster,
       each,
-      signedObjectsByHour.get(getIdHour(each.id)) ?? [],
+      signedObjectsByHour.get(getIdHourPrefix(each.id)) ?? [],
       signal,
     );
     if (containingObject === undefined) await rejoinIntactSegments(cluster, each.id, signal);
-    else coveredObjects.push({ by: containingObject, segments: [each] });
+    else redundantObjectGroups.push({ by: containingObject, segments: [each] });
   });
-  return coveredObjects;
+  return redundantObjectGroups;
 }
 
 /** Finds one of `others` that contains every segment of `object`. */
@@ -136,7 +142,9 @@ async function readSegmentIds(
 }
 
 /** Splits segments into groups that each fit into one joined object. */
-function groupBySize(segments: readonly ListedSegment[]): readonly (readonly ListedSegment[])[] {
+function splitIntoSizeLimitedGroups(
+  segments: readonly ListedSegment[],
+): readonly (readonly ListedSegment[])[] {
   const parts: ListedSegment[][] = [];
   let remainingBytes = 0;
   for (const segment of segments) {
@@ -160,13 +168,13 @@ async function writeJoinedObject(
   const { ring } = cluster;
   const mayHaveOldKey = ring.epoch > 1 && !arrivedAfterEpochEnd(ring, ring.epoch - 1, listed[0]!.modified);
   // A recent segment is always merged, because every reader needs an extra list request as long as the segment's folder exists.
-  const hasRecent = listed.some(({ id }) => isRecentId(id));
+  const hasRecent = listed.some(({ id }) => isRecentSegmentId(id));
   if (listed.length === 1 && !mayHaveOldKey && !hasRecent) return;
   const bytes = listed.reduce((sum, { size }) => sum + size, 0);
   // Use a separate memory budget, because each read below also reserves memory.
   await withMemoryBudget(`${storage.url}#joined`, bytes, async () => {
     const tryReadForJoining = (each: ListedSegment) =>
-      ignoreObjectError(readForJoining(cluster, each, signal), signal);
+      ignoreObjectError(readSegmentForJoining(cluster, each, signal), signal);
     const segments = (await mapConcurrently(listed, READ_CONCURRENCY, tryReadForJoining)).filter(
       (each) => each !== undefined,
     );
@@ -188,14 +196,14 @@ async function writeJoinedObject(
  * @returns undefined for a retraction, which stays a single object so that it can be deleted on its own
  * @throws an object error if the segment is damaged. It then stays a single object too
  */
-function readForJoining(
+function readSegmentForJoining(
   cluster: Cluster,
   { id, modified: arrived }: ListedSegment,
   signal: AbortSignal | undefined,
 ): Promise<(JoinedSegment & { readonly chunk: Uint8Array }) | undefined> {
   const name = changeLogObjectName(cluster.id, id);
   const openSegmentBytes = (bytes: Buffer) => {
-    const { chunk, epoch, missed: retraction } = openSegment(cluster, id, bytes);
+    const { chunk, epoch, missed: retraction } = decodeAndVerifySegment(cluster, id, bytes);
     if (retraction !== undefined) return undefined;
     return { id: getSegmentId(id), arrived, epoch, head: splitSegmentObject(bytes, name).head, chunk };
   };
@@ -215,7 +223,7 @@ export async function isJoinedObjectIntact(
   signal?: AbortSignal,
 ): Promise<boolean> {
   const { store } = withoutCacheOrOlderVersions(cluster);
-  const hasSegments = (bytes: Buffer): boolean => openSegments(cluster, id, bytes).length > 0;
+  const hasSegments = (bytes: Buffer): boolean => decodeAndVerifySegments(cluster, id, bytes).length > 0;
   const name = changeLogObjectName(cluster.id, id);
   return (
     (await ignoreObjectError(readObject(store, name, SEGMENT_BYTES, hasSegments, signal), signal)) ?? false

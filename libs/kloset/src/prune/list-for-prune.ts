@@ -27,15 +27,15 @@ export async function listForPrune(
   const notes: string[] = [];
   const unknownNames: string[] = [];
   for await (const info of listWithinMemoryLimit(store.storage, clusterPrefix(id), { signal })) {
-    const name = parseObjectName(info.name);
-    if (name.kind === 'chunk') chunk.set(name.id, info);
-    else if (name.kind === 'table') table.set(name.id, info);
-    else if (name.kind === 'snapshot') record.set(name.id, info);
-    else if (name.kind === 'doomed') deletionLists.set(name.id, info);
-    else if (name.kind === 'roots') roots.set(name.id, info.modified);
-    else if (name.kind in markers) markers[name.kind as MarkerKind].push(name.id);
-    else if (name.kind === 'note') notes.push(name.id);
-    else if (name.kind === 'unknown') unknownNames.push(info.name);
+    const parsedName = parseObjectName(info.name);
+    if (parsedName.kind === 'chunk') chunk.set(parsedName.id, info);
+    else if (parsedName.kind === 'table') table.set(parsedName.id, info);
+    else if (parsedName.kind === 'snapshot') record.set(parsedName.id, info);
+    else if (parsedName.kind === 'doomed') deletionLists.set(parsedName.id, info);
+    else if (parsedName.kind === 'roots') roots.set(parsedName.id, info.modified);
+    else if (parsedName.kind in markers) markers[parsedName.kind as MarkerKind].push(parsedName.id);
+    else if (parsedName.kind === 'note') notes.push(parsedName.id);
+    else if (parsedName.kind === 'unknown') unknownNames.push(info.name);
   }
   const arrivals = new Map([...record].map(([snapshot, { modified }]) => [snapshot, modified]));
   return {

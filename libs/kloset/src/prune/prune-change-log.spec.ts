@@ -2,7 +2,7 @@ import { StorageError } from '@etcd-kloset/storage';
 import { jest } from '@jest/globals';
 import { newTimestampedId } from '../format/object-names.ts';
 import { planReplay } from '../change-log/replay-plan.ts';
-import { readSegmentsAfter } from '../change-log/timelines.ts';
+import { readSegmentsAfterSnapshot } from '../change-log/timelines.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
 import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
@@ -166,7 +166,7 @@ describe('pruning the change log', () => {
         ({ revision }) => kept.findLast((each) => each.revision < revision)!,
       );
       for (const [base, points] of pointsByBase) {
-        const segments = await readSegmentsAfter(cluster, base);
+        const segments = await readSegmentsAfterSnapshot(cluster, base);
         for (const { revision, at } of points) {
           expect(planReplay(base, revision, segments).reached).toBe(revision);
           expect(at - Date.parse(base.time)).toBeLessThanOrEqual(25 * HOUR);

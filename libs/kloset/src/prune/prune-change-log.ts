@@ -1,19 +1,19 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
-import { changeLogNeededSince } from '../change-log/segment-header-summaries.ts';
+import { findChangeLogRetentionStart } from '../change-log/segment-header-summaries.ts';
 import { isObjectError } from '../errors.ts';
 import { changeLogObjectName, parseIdTime } from '../format/object-names.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { selectCurrentIndexes } from '../change-log/header-index.ts';
+import { withoutSupersededIndexes } from '../change-log/header-index.ts';
 import {
   listAllChangeLogObjects,
   type ListedSegment,
-  listSeries,
+  listRecentSegmentSeries,
   sortBySegmentId,
 } from '../change-log/list-change-log.ts';
 import { indexAllPeriods } from '../change-log/update-header-indexes.ts';
 import {
   isIndexId,
-  isRecentId,
+  isRecentSegmentId,
   parseIndexPeriod,
   SERIES_MS,
   seriesPrefix,
@@ -68,7 +68,7 @@ function createExpiryPredicate(
   const isOutsideRecoveryWindow = ({ modified }: ListedSegment): boolean =>
     keepMs === 0 || +now - +modified >= keepMs;
   const windowStart = listed.every(isOutsideRecoveryWindow) ? Infinity : +now - keepMs;
-  const neededFrom = keepMs === 0 ? Infinity : changeLogNeededSince(taken, windowStart);
+  const neededFrom = keepMs === 0 ? Infinity : findChangeLogRetentionStart(taken, windowStart);
   const isExpired = (object: ListedSegment): boolean =>
     (isOutsideRecoveryWindow(object) && +object.modified <= neededFrom) ||
     (oldest !== undefined && +oldest - +object.modified >= DAY_MS);
@@ -88,25 +88,26 @@ function createExpiryPredicate(
 export async function pruneChangeLog(
   cluster: Cluster,
   window: RecoveryWindow,
-  removals: ObjectDeleter,
+  deleter: ObjectDeleter,
   { dryRun, signal, warn }: Options,
 ): Promise<number> {
   const allObjects = await listAllChangeLogObjects(cluster, signal);
   const listedObjects = sortBySegmentId(allObjects.filter(({ id }) => !isIndexId(id)));
   const isExpired = createExpiryPredicate(window, listedObjects);
   let removedCount = 0;
-  await removeAll(cluster, listedObjects.filter(isExpired), removals, ({ size }) => {
-    removals.countFreed(size);
+  await tryDeleteInBatches(cluster, listedObjects.filter(isExpired), deleter, ({ size }) => {
+    deleter.countFreed(size);
     removedCount++;
   });
   if (dryRun) return removedCount;
   const remainingObjects = listedObjects.filter((each) => !isExpired(each));
   const indexes = allObjects.filter(({ id }) => isIndexId(id));
-  await removeAll(cluster, findObsoleteIndexes(indexes, remainingObjects, window.now), removals);
+  await tryDeleteInBatches(cluster, findObsoleteIndexes(indexes, remainingObjects, window.now), deleter);
   try {
-    const recentSegments = remainingObjects.filter(({ id }) => isRecentId(id));
-    const ordinaryObjects = remainingObjects.filter(({ id }) => !isRecentId(id));
-    const removeSegments = (segments: readonly ListedSegment[]) => removeAll(cluster, segments, removals);
+    const recentSegments = remainingObjects.filter(({ id }) => isRecentSegmentId(id));
+    const ordinaryObjects = remainingObjects.filter(({ id }) => !isRecentSegmentId(id));
+    const removeSegments = (segments: readonly ListedSegment[]) =>
+      tryDeleteInBatches(cluster, segments, deleter);
     const { uncovered, refusedFromMs } = await deleteRolledUpSegments(
       cluster,
       { recent: recentSegments, ordinary: ordinaryObjects },
@@ -124,9 +125,9 @@ export async function pruneChangeLog(
       // A listing cannot show a roll-up inside a merged object, so the recent segments must be deleted before their roll-ups.
       if (+parseIdTime(by.id) >= refusedFromMs) continue;
       if (!(await isJoinedObjectIntact(cluster, by, signal))) continue;
-      if (!(await removeAll(cluster, segments, removals))) break;
+      if (!(await tryDeleteInBatches(cluster, segments, deleter))) break;
     }
-    await removeEmptySeries(cluster, window.now, signal);
+    await removeEmptySeriesFolders(cluster, window.now, signal);
     await indexAllPeriods(cluster, +window.now, signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
@@ -142,7 +143,7 @@ function findObsoleteIndexes(
   now: Date,
 ): ListedSegment[] {
   const settledIndexes = indexes.filter(({ modified }) => +now - +modified >= SETTLED_MS);
-  const currentIndexes = new Set(selectCurrentIndexes(settledIndexes));
+  const currentIndexes = new Set(withoutSupersededIndexes(settledIndexes));
   const oldestMs = segments[0] === undefined ? Infinity : +parseIdTime(segments[0].id);
   const supersededIndexes = new Set(settledIndexes.filter((each) => !currentIndexes.has(each)));
   return indexes.filter(
@@ -151,14 +152,14 @@ function findObsoleteIndexes(
 }
 
 /** A file system keeps the folder of a series whose segments are deleted, and every reader would list it. */
-async function removeEmptySeries(
+async function removeEmptySeriesFolders(
   cluster: Cluster,
   now: Date,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { storage } = cluster.store;
   if (storage.removeEmptyFolder === undefined) return;
-  for (const series of await listSeries(cluster, signal))
+  for (const series of await listRecentSegmentSeries(cluster, signal))
     if (+now - +parseIdTime(series) >= SERIES_MS)
       await storage.removeEmptyFolder(changeLogObjectName(cluster.id, seriesPrefix(series)), { signal });
 }
@@ -167,10 +168,10 @@ async function removeEmptySeries(
  * @returns false if the storage refused a whole batch. Object locks expire in write order, so newer objects
  * are not tried
  */
-async function removeAll(
+async function tryDeleteInBatches(
   cluster: Cluster,
   objects: readonly ListedSegment[],
-  removals: ObjectDeleter,
+  deleter: ObjectDeleter,
   onRemoved: (object: ListedSegment) => void = () => undefined,
 ): Promise<boolean> {
   for (let offset = 0; offset < objects.length; offset += DELETE_CONCURRENCY) {
@@ -179,14 +180,14 @@ async function removeAll(
       objects.slice(offset, offset + DELETE_CONCURRENCY),
       { atOnce: DELETE_CONCURRENCY },
       async (object) => {
-        if (!(await removals.delete(changeLogObjectName(cluster.id, object.id), object))) return;
+        if (!(await deleter.delete(changeLogObjectName(cluster.id, object.id), object))) return;
         deletedCount++;
         onRemoved(object);
       },
     );
     if (deletedCount > 0) continue;
-    if (removals.waiting.some(({ why }) => why === 'locked'))
-      removals.recordPostponed('locked', objects.slice(offset + DELETE_CONCURRENCY), undefined);
+    if (deleter.waiting.some(({ why }) => why === 'locked'))
+      deleter.recordPostponed('locked', objects.slice(offset + DELETE_CONCURRENCY), undefined);
     return false;
   }
   return true;

@@ -15,13 +15,13 @@ import { deleteForgottenRecords } from './delete-forgotten-records.ts';
 import { deleteObsoleteMetadata } from './delete-obsolete-metadata.ts';
 import {
   deleteDueObjects,
-  isGracePeriodOver,
+  isDueForDeletion,
   listUnneededObjects,
   scheduleDeletions,
 } from './delete-unneeded-objects.ts';
-import { freeSpace, listFreeableObjects } from './full-store.ts';
+import { deleteFreeableObjects, listFreeableObjects } from './full-store.ts';
 import { type PruneClusterOptions, type PrunedCluster, PruneRun } from './prune-run.ts';
-import { readRecords, requireNothingMissing } from './read-records.ts';
+import { loadHistoryAndNeededObjects, requireNeededObjectsPresent } from './read-records.ts';
 
 /**
  * Prune deletes the records of forgotten snapshots and, two days later, the chunks and tables that no record
@@ -66,21 +66,21 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
   const startedAt = await run.cluster.store.storage.now();
   const folder = await listForPrune(run.cluster, signal);
   if (folder.unknown.length > 0) throw unknownNamesError(folder.unknown);
-  const history = await readRecords(run, folder);
+  const history = await loadHistoryAndNeededObjects(run, folder);
   await run.lists.refresh(getModificationTimes(folder.deletionLists));
   await deleteForgottenRecords(run, folder, history);
   if (run.options.hasChangeLog)
     await run.tryWriting(() => deleteExpiredSegments(run, folder, history, startedAt));
-  await requireNothingMissing(run, folder, history);
-  if (!run.isStoreFull) await run.tryWriting(() => deleteAndScheduleObjects(run, folder, startedAt));
-  if (run.isStoreFull || (await needsSpaceEarly(run, folder, startedAt)))
+  await requireNeededObjectsPresent(run, folder, history);
+  if (!run.isStoreFull) await run.tryWriting(() => deleteDueAndScheduleUnneeded(run, folder, startedAt));
+  if (run.isStoreFull || (await shouldSkipGraceToFreeSpace(run, folder, startedAt)))
     await pruneObjectsOfFullStore(run, folder, startedAt);
   await run.tryWriting(() => deleteObsoleteMetadata(run, folder, startedAt));
   await run.cluster.store.writeDeferredMarkers?.(run.cluster.id);
   if (run.forgottenWithRetiredKey.size > 0) throw retiredKeyError([...run.forgottenWithRetiredKey]);
 }
 
-async function deleteAndScheduleObjects(run: PruneRun, folder: PruneListing, now: Date): Promise<void> {
+async function deleteDueAndScheduleUnneeded(run: PruneRun, folder: PruneListing, now: Date): Promise<void> {
   await deleteDueObjects(run, folder, now);
   await scheduleDeletions(run, folder);
 }
@@ -89,18 +89,18 @@ async function deleteAndScheduleObjects(run: PruneRun, folder: PruneListing, now
  * Whether the store is full and has objects that could be deleted before their grace period ends. Free space is tested
  * only if such objects exist, because the test uploads a whole chunk.
  */
-async function needsSpaceEarly(run: PruneRun, folder: PruneListing, now: Date): Promise<boolean> {
-  const isWaiting = (object: NeededObject): boolean => !isGracePeriodOver(run, folder, object, now);
-  if (run.options.dryRun || !listFreeableObjects(run, folder, folder, now).some(isWaiting)) return false;
+async function shouldSkipGraceToFreeSpace(run: PruneRun, folder: PruneListing, now: Date): Promise<boolean> {
+  const isNotYetDue = (object: NeededObject): boolean => !isDueForDeletion(run, folder, object, now);
+  if (run.options.dryRun || !listFreeableObjects(run, folder, folder, now).some(isNotYetDue)) return false;
   return run.options.rejectsChunks();
 }
 
 async function pruneObjectsOfFullStore(run: PruneRun, folder: PruneListing, now: Date): Promise<void> {
   run.removals.clearPostponed('grace', 'minimum-storage');
-  const remainingListing = await freeSpace(run, folder, now);
+  const remainingListing = await deleteFreeableObjects(run, folder, now);
   const continueNormally = async (): Promise<void> => {
     await writeMissingIdleFlags(run.cluster, await listDeletionLists(run.cluster), run.options.signal);
-    await deleteAndScheduleObjects(run, remainingListing, now);
+    await deleteDueAndScheduleUnneeded(run, remainingListing, now);
   };
   if (await run.tryWriting(continueNormally)) return;
   run.removals.clearPostponed('grace', 'minimum-storage');
@@ -114,7 +114,7 @@ async function pruneObjectsOfFullStore(run: PruneRun, folder: PruneListing, now:
 }
 
 /** Returns the damaged snapshots after the last intact one. The recovery window needs the change log from that intact snapshot on. */
-async function findDamagedBases(
+async function findTrailingDamagedSnapshots(
   cluster: Cluster,
   { chunk, table, markers, notes }: PruneListing,
   oldestFirst: History['present'],
@@ -144,8 +144,8 @@ async function deleteExpiredSegments(
     const warn = (sentence: string): void => void run.warnings.add(sentence);
     const options = { dryRun, signal, warn };
     const extendedWindow = await extendWindowForMassDeletions(run.cluster, window, massDeletion, signal);
-    const beforeWindow = bases.filter(({ time }) => +time <= +now - extendedWindow.keepMs);
-    const damagedBases = await findDamagedBases(run.cluster, folder, beforeWindow);
+    const snapshotsBeforeWindow = bases.filter(({ time }) => +time <= +now - extendedWindow.keepMs);
+    const damagedBases = await findTrailingDamagedSnapshots(run.cluster, folder, snapshotsBeforeWindow);
     run.deletedChangeLogObjects = await pruneChangeLog(
       run.cluster,
       {

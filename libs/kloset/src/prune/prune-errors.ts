@@ -51,7 +51,7 @@ export function notDeletedError(message: string, advice: string | undefined): Kl
 }
 
 /** @param cause why the idle flags could not be written, or one of them could not be deleted */
-export function cannotAnnounceError(cause: KlosetError): KlosetStoreError {
+export function cannotAnnounceDeletionsError(cause: KlosetError): KlosetStoreError {
   const isWithoutFlags = cause.code === 'storage.full';
   return new KlosetStoreError(
     'prune.store-full',
@@ -64,10 +64,10 @@ export function cannotAnnounceError(cause: KlosetError): KlosetStoreError {
   );
 }
 
-export function listRequiredError(snapshots: number): KlosetStoreError {
+export function deletionNeedsWritableStoreError(snapshotCount: number): KlosetStoreError {
   return new KlosetStoreError(
     'prune.store-full',
-    `${snapshots} of the forgotten snapshots can be deleted only when the store accepts writes`,
+    `${snapshotCount} of the forgotten snapshots can be deleted only when the store accepts writes`,
     { advice: 'Repeat the command when the store has noticed the freed space, or enlarge the store.' },
   );
 }

@@ -3,7 +3,7 @@ import { type KlosetStoreError } from '../errors.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { getDeletionTimings, readStoreClock } from '../store/store.ts';
-import { applyReplacementsToNeeds, type Replacements } from '../damage/replaced-object-markers.ts';
+import { applyReplacementsToNeededObjects, type Replacements } from '../damage/replaced-object-markers.ts';
 import { isStoreFull } from '../markers/deferred-markers.ts';
 import { type KeepReason } from '../retention/choose-snapshots-to-keep.ts';
 import { DeletionLists, putDeletionList } from '../pending-deletion/deletion-lists.ts';
@@ -98,11 +98,11 @@ export class PruneRun {
     this.records.add(snapshot);
     // Keep a damaged original as long as its replacement, because older versions do not know about
     // replacements.
-    const { needs: effectiveNeeds, replaced: replacedDigests } = applyReplacementsToNeeds(
+    const { needs: effectiveNeeds, replaced: replacedOriginals } = applyReplacementsToNeededObjects(
       needs,
       this.replacements,
     );
-    this.needs.add(snapshot, [...effectiveNeeds, ...replacedDigests]);
+    this.needs.add(snapshot, [...effectiveNeeds, ...replacedOriginals]);
   }
 
   /**

@@ -3,7 +3,7 @@ import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { checkStore } from '../check/check-store.ts';
-import { chunkName, markerName, snapshotName } from '../format/object-names.ts';
+import { chunkName, markerName, snapshotRecordName } from '../format/object-names.ts';
 import {
   createCredentialRing,
   issueMaintenanceCredential,
@@ -138,7 +138,7 @@ describe('prune', () => {
   it('requires the maintenance key and ignores a damaged marker', async () => {
     const [old] = [await backUp(), await backUp()];
     await forget(old);
-    const name = snapshotName(cluster.id, old.summary.id).replace('snapshots', 'forgotten');
+    const name = snapshotRecordName(cluster.id, old.summary.id).replace('snapshots', 'forgotten');
     await damageObject(test.folder, name, (bytes) => flipBit(bytes, 40));
     const { removed, warnings } = await run();
     expect([removed, warnings.length]).toEqual([[], 1]);
@@ -172,7 +172,7 @@ describe('prune', () => {
     const read = storage.get.bind(storage);
     const going = [
       markerName(cluster.id, 'forgotten', second.summary.id),
-      snapshotName(cluster.id, second.summary.id),
+      snapshotRecordName(cluster.id, second.summary.id),
     ];
     const reading = jest.spyOn(storage, 'get').mockImplementation(async (name, ...more) => {
       if (name === going[0]) for (const each of going) await storage.delete(each);
@@ -207,7 +207,9 @@ describe('prune', () => {
       'a record that cannot be read',
       'prune.unreadable',
       async (_: SnapshotParts, newest: SnapshotParts) =>
-        damageObject(test.folder, snapshotName(cluster.id, newest.summary.id), (bytes) => flipBit(bytes, 70)),
+        damageObject(test.folder, snapshotRecordName(cluster.id, newest.summary.id), (bytes) =>
+          flipBit(bytes, 70),
+        ),
     ],
     [
       'a missing object',

@@ -2,7 +2,7 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { listClustersWithChangeLog } from '../change-log/segment-objects.ts';
 import { selectClusters } from '../snapshots/snapshots.ts';
-import { rejectsChunks } from './full-store.ts';
+import { isStoreTooFullForChunk } from './full-store.ts';
 import { pruneCluster } from './prune-cluster.ts';
 import { type PrunedCluster } from './prune-run.ts';
 import { type Store } from '../store/store.ts';
@@ -40,14 +40,14 @@ export async function prune(store: Store, ring: KeyRing, options: PruneOptions =
   ring.keeperKey(ring.epoch);
   const clusters = await selectClusters(store, ring, options.cluster);
   const clustersWithChangeLog = await listClustersWithChangeLog(store);
-  let probe: Promise<boolean> | undefined;
+  let storeFullProbe: Promise<boolean> | undefined;
   return {
     clusters: await mapConcurrently(clusters, CLUSTER_CONCURRENCY, (cluster) => {
       // If the change logs could not be listed, try anyway, so that each cluster reports the error.
       const hasChangeLog = clustersWithChangeLog?.has(cluster.id) ?? true;
       return pruneCluster(cluster, {
         dryRun,
-        rejectsChunks: () => (probe ??= rejectsChunks(store, signal)),
+        rejectsChunks: () => (storeFullProbe ??= isStoreTooFullForChunk(store, signal)),
         hasChangeLog,
         keepChangeLogMs,
         massDeletion,

@@ -1,9 +1,9 @@
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { clusterPrefix, parseObjectName, snapshotName } from '../format/object-names.ts';
+import { clusterPrefix, parseObjectName, snapshotRecordName } from '../format/object-names.ts';
 import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import { RECORD_BYTES, decryptRecordSummary } from '../cluster/cluster-folder.ts';
 import { readObject } from '../store/read-object.ts';
-import { readReplacements } from '../damage/replaced-object-markers.ts';
+import { readActiveReplacements } from '../damage/replaced-object-markers.ts';
 import { type ReadSummary } from '../snapshots/summary-cache.ts';
 import { readObjectsNeededByAnyVersion } from '../locks/list-needed-objects.ts';
 import { type History, readSnapshotHistory } from '../retention/snapshot-history.ts';
@@ -13,10 +13,10 @@ import { unreadableRecordError } from './prune-errors.ts';
 import { type PruneRun } from './prune-run.ts';
 
 /** Reads every record once. Its needed objects are protected even if its summary cannot be decrypted. */
-export async function readRecords(run: PruneRun, folder: PruneListing): Promise<History> {
+export async function loadHistoryAndNeededObjects(run: PruneRun, folder: PruneListing): Promise<History> {
   const { signal } = run.options;
   const { store, id: cluster } = run.cluster;
-  run.replacements = await readReplacements(run.cluster, folder.markers.replaced, { orFrozen: true });
+  run.replacements = await readActiveReplacements(run.cluster, folder.markers.replaced, { orFrozen: true });
   const recordUnreadable = (name: string, error: Error): void => {
     if (error instanceof KlosetStoreError && error.code === 'key.ended') {
       const { id } = parseObjectName(name);
@@ -27,7 +27,7 @@ export async function readRecords(run: PruneRun, folder: PruneListing): Promise<
   };
   const readRecordSummary: ReadSummary = async (id) => {
     signal?.throwIfAborted();
-    const name = snapshotName(cluster, id);
+    const name = snapshotRecordName(cluster, id);
     return readObject(store, name, RECORD_BYTES, (bytes) => {
       const record = parseSnapshotRecord(bytes, name);
       run.addRecordNeeds(id, record.needs);
@@ -55,21 +55,25 @@ export async function readRecords(run: PruneRun, folder: PruneListing): Promise<
  * Stops the prune if a record is unreadable or a needed object is missing, because deleting could then make
  * the damage worse.
  */
-export async function requireNothingMissing(
+export async function requireNeededObjectsPresent(
   run: PruneRun,
   folder: PruneListing,
   { incomplete }: History,
 ): Promise<void> {
-  const unknownIds = folder.snapshots.filter((id) => !run.records.has(id) && !run.removed.includes(id));
-  await requireRecordsGone(run, unknownIds);
+  const unreadableRecordIds = folder.snapshots.filter(
+    (id) => !run.records.has(id) && !run.removed.includes(id),
+  );
+  await requireUnreadableRecordsGone(run, unreadableRecordIds);
   run.isNeeded = run.needs.usedBy(run.records);
-  const isWanted = run.needs.usedBy(
+  const isNeededByCompleteSnapshot = run.needs.usedBy(
     [...run.records].filter((id) => !incomplete.has(id) && folder.record.has(id)),
   );
   const hasMissingObjects = (existing: PruneListing): boolean =>
     run.needs.all.some(
       ({ kind, digest, size }) =>
-        existing[kind].get(digest)?.size !== size && !run.replacements.has(digest) && isWanted(kind, digest),
+        existing[kind].get(digest)?.size !== size &&
+        !run.replacements.has(digest) &&
+        isNeededByCompleteSnapshot(kind, digest),
     );
   // List twice. If a backup commits during a listing, it may show the record but not all of its objects.
   if (!hasMissingObjects(folder) || !hasMissingObjects(await listForPrune(run.cluster, run.options.signal)))
@@ -82,14 +86,14 @@ export async function requireNothingMissing(
 }
 
 /** Throws if any of these unreadable records still exists. A concurrent prune may have deleted them. */
-async function requireRecordsGone(run: PruneRun, snapshots: readonly string[]): Promise<void> {
+async function requireUnreadableRecordsGone(run: PruneRun, snapshots: readonly string[]): Promise<void> {
   if (snapshots.length === 0) return;
   const { store, id } = run.cluster;
   const existingNames = new Set<string>();
   const prefix = `${clusterPrefix(id)}snapshots/`;
   for await (const { name } of store.storage.list(prefix, { signal: run.options.signal }))
     existingNames.add(name);
-  const remainingIds = snapshots.filter((each) => existingNames.has(snapshotName(id, each)));
+  const remainingIds = snapshots.filter((each) => existingNames.has(snapshotRecordName(id, each)));
   if (remainingIds.length > 0) throw unreadableRecordError(remainingIds);
 }
 
@@ -112,7 +116,7 @@ export async function refreshRecordsAndLists(run: PruneRun): Promise<void> {
       run.addRecordNeeds(id, neededObjects);
     } catch (error) {
       if (!isObjectError(error)) throw error;
-      await requireRecordsGone(run, [id]);
+      await requireUnreadableRecordsGone(run, [id]);
     }
   }
   run.isNeeded = run.needs.usedBy(run.records);

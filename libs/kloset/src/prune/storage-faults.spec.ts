@@ -4,7 +4,7 @@ import { checkStore } from '../check/check-store.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { type Cluster, clusterByName, listClusterObjects } from '../cluster/cluster-folder.ts';
-import { chunkName, newTimestampedId, snapshotName } from '../format/object-names.ts';
+import { chunkName, newTimestampedId, snapshotRecordName } from '../format/object-names.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { putMarker } from '../markers/markers.ts';
 import { getDeletionTimings, type Store } from '../store/store.ts';
@@ -24,7 +24,7 @@ beforeEach(async () => {
   test = await makeTestStore((storage) => withTestClock(storage, clock));
   cluster = clusterByName(test.store, test.ring, 'prod');
   old = await backUp(1);
-  oldRecord = snapshotName(cluster.id, old.summary.id);
+  oldRecord = snapshotRecordName(cluster.id, old.summary.id);
   await backUp(2);
   advanceHours(30);
 });
@@ -157,7 +157,7 @@ describe('prune on a faulty storage', () => {
     const { stopped } = await runPrune({
       // The first write of this run announces the deletion of the chunks.
       async put(name, parts, options) {
-        await test.storage.put(snapshotName(cluster.id, id), Buffer.from('not a record'));
+        await test.storage.put(snapshotRecordName(cluster.id, id), Buffer.from('not a record'));
         return test.storage.put(name, parts, options);
       },
     });

@@ -8,14 +8,14 @@ import { isStorageError } from '@etcd-kloset/storage';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster, readSummary } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
-import { isJoinedId, parseIdTime } from '../format/object-names.ts';
+import { isMergedObjectId, parseIdTime } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { MAX_HELD_OBJECT_BYTES, type ReadMemo } from '../store/read-memo.ts';
 import { type Store } from '../store/store.ts';
 import { planReplay } from '../change-log/replay-plan.ts';
 import { readSegmentOutlines, type SegmentOutline, SKEW_MS } from '../change-log/segment-header-summaries.ts';
-import { readRowsIfIntact } from '../change-log/segment-rows.ts';
-import { readSegmentsAfter } from '../change-log/timelines.ts';
+import { readSegmentChunkIfIntact } from '../change-log/segment-rows.ts';
+import { readSegmentsAfterSnapshot } from '../change-log/timelines.ts';
 
 /** How long before a snapshot the change log is searched for leases that ended before the snapshot was taken. */
 export const LEASE_LOOKBACK_MS = 2 * 60 * 60_000;
@@ -37,7 +37,7 @@ interface ChosenPoint {
  * @param store from `withRestoreMemo`. `choose` must read through it.
  * @param time the requested time, if there is one
  */
-export async function chooseConfirmedPoint<Point extends ChosenPoint>(
+export async function chooseAndConfirmRestorePoint<Point extends ChosenPoint>(
   store: Store,
   time: Date | 'now' | undefined,
   choose: () => Promise<Point>,
@@ -50,7 +50,7 @@ export async function chooseConfirmedPoint<Point extends ChosenPoint>(
       memo.hasSeenRecentSegments && memo.corruptDigests.size > corruptCount;
     try {
       const point = await choose();
-      const isConfirmed = await confirmPoint(memo, point, time, signal);
+      const isConfirmed = await verifyIndexesForRestorePoint(memo, point, time, signal);
       if (isConfirmed && !mayHaveCorruptRollUp()) return point;
       if (isConfirmed) continue;
     } catch (error) {
@@ -62,7 +62,7 @@ export async function chooseConfirmedPoint<Point extends ChosenPoint>(
   }
 }
 
-async function confirmPoint(
+async function verifyIndexesForRestorePoint(
   memo: ReadMemo,
   { cluster, snapshot, revision }: ChosenPoint,
   time: Date | 'now' | undefined,
@@ -81,18 +81,18 @@ async function confirmPoint(
     const { replayed, withHashes } = findNeededSegments(
       base,
       revision,
-      await readSegmentsAfter(cluster, base, signal),
+      await readSegmentsAfterSnapshot(cluster, base, signal),
     );
     // The replay needs these objects anyway, so one request per object serves both the verification and the replay.
-    if (memo.claims.size > 0 || memo.hasSeenRecentSegments) await holdSegments(cluster, replayed, signal);
+    if (memo.claims.size > 0 || memo.hasSeenRecentSegments) await prefetchSegments(cluster, replayed, signal);
     for (const { rows } of [...replayed, ...withHashes]) timesMs.push(+parseIdTime(rows.object));
   }
   const fromMs = timesMs.reduce((a, b) => Math.min(a, b)) - SKEW_MS;
   const untilMs = timesMs.reduce((a, b) => Math.max(a, b)) + SKEW_MS;
   // A merged object has the time of its last segment.
-  return confirmClaims(
+  return verifyIndexEntries(
     memo,
-    (name, timeMs) => fromMs <= timeMs && timeMs - (isJoinedId(name) ? timeMs % HOUR_MS : 0) <= untilMs,
+    (name, timeMs) => fromMs <= timeMs && timeMs - (isMergedObjectId(name) ? timeMs % HOUR_MS : 0) <= untilMs,
   );
 }
 
@@ -105,31 +105,32 @@ function findNeededSegments(
   const laterHashRevisions = segments
     .flatMap(({ hashes = [] }) => hashes.map((hash) => hash.revision))
     .filter((each) => each > revision);
-  const end =
+  const endRevision =
     laterHashRevisions.length === 0 ? revision : laterHashRevisions.reduce((a, b) => Math.min(a, b));
   return {
-    replayed: planReplay(base, end, segments).segments,
+    replayed: planReplay(base, endRevision, segments).segments,
     withHashes: segments.filter(({ hashes }) =>
-      hashes?.some((hash) => base.revision < hash.revision && hash.revision <= end),
+      hashes?.some((hash) => base.revision < hash.revision && hash.revision <= endRevision),
     ),
   };
 }
 
-async function holdSegments(
+async function prefetchSegments(
   cluster: Cluster,
   segments: readonly SegmentOutline[],
   signal: AbortSignal | undefined,
 ): Promise<void> {
   let bytes = 0;
   const fittingSegments = segments.filter(
-    ({ rows }) => !isJoinedId(rows.object) && (bytes += rows.offset + rows.size) <= MAX_HELD_OBJECT_BYTES,
+    ({ rows }) =>
+      !isMergedObjectId(rows.object) && (bytes += rows.offset + rows.size) <= MAX_HELD_OBJECT_BYTES,
   );
   await mapConcurrently(fittingSegments, READS_AT_ONCE, (segment) =>
-    readRowsIfIntact(cluster, segment, signal),
+    readSegmentChunkIfIntact(cluster, segment, signal),
   );
 }
 
-async function confirmClaims(
+async function verifyIndexEntries(
   { claims }: ReadMemo,
   isNeeded: (name: string, timeMs: number) => boolean,
 ): Promise<boolean> {

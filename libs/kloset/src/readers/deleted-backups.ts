@@ -1,12 +1,12 @@
 import { isStorageError } from '@etcd-kloset/storage';
 import { listSegmentObjects } from '../change-log/list-change-log.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { isRecentId, RECENT_FOLDER, SERIES_MS } from '../format/change-log-names.ts';
+import { isRecentSegmentId, RECENT_FOLDER, SERIES_MS } from '../format/change-log-names.ts';
 import {
   changeLogObjectName,
   newTimestampedId,
   parseObjectName,
-  snapshotName,
+  snapshotRecordName,
   parseIdTime,
   timestampPrefix,
 } from '../format/object-names.ts';
@@ -27,11 +27,12 @@ export async function countDeletedNewerBackups(
   if (versions?.removed === undefined) return 0;
   const listDeleted = async (prefix: string, after: string): Promise<string[]> =>
     (await versions.removed!(prefix, { after, signal })).flatMap(({ name }) => (name > after ? name : []));
-  const countAfter = async (toName: (cluster: string, id: string) => string): Promise<number> =>
-    (await listDeleted(toName(cluster.id, ''), toName(cluster.id, snapshot))).length;
-  const countRecent = async (): Promise<number> => {
+  const countDeletedAfterSnapshot = async (
+    toName: (cluster: string, id: string) => string,
+  ): Promise<number> => (await listDeleted(toName(cluster.id, ''), toName(cluster.id, snapshot))).length;
+  const countDeletedRecentSegments = async (): Promise<number> => {
     const listedObjects = await listSegmentObjects(cluster, { sinceMs: +parseIdTime(snapshot), signal });
-    const endMs = +parseIdTime(listedObjects.findLast(({ id }) => !isRecentId(id))?.id ?? snapshot);
+    const endMs = +parseIdTime(listedObjects.findLast(({ id }) => !isRecentSegmentId(id))?.id ?? snapshot);
     const prefix = changeLogObjectName(cluster.id, RECENT_FOLDER);
     const firstSeries = timestampPrefix(newTimestampedId(new Date(endMs - SERIES_MS)));
     const deletedObjects = await listDeleted(prefix, prefix + firstSeries);
@@ -41,9 +42,9 @@ export async function countDeletedNewerBackups(
   };
   try {
     const counts = await Promise.all([
-      countAfter(snapshotName),
-      countAfter(changeLogObjectName),
-      includesRecent ? countRecent() : 0,
+      countDeletedAfterSnapshot(snapshotRecordName),
+      countDeletedAfterSnapshot(changeLogObjectName),
+      includesRecent ? countDeletedRecentSegments() : 0,
     ]);
     return counts.reduce((sum, count) => sum + count);
   } catch (error) {

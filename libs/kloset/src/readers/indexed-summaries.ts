@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { readIndexesSince } from '../change-log/header-index.ts';
 import { type Cluster, readSummaryAndEpoch } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError, KlosetStoreError } from '../errors.ts';
-import { snapshotName, parseIdTime } from '../format/object-names.ts';
+import { snapshotRecordName, parseIdTime } from '../format/object-names.ts';
 
 import { decryptSummary } from '../objects/snapshot-record.ts';
 import { readOnce, type SummaryWithEpoch } from '../store/read-memo.ts';
@@ -37,12 +37,12 @@ export async function readIndexedSummaries(
     for (const { id, epoch, summary } of indexedSnapshots.filter((each) => olderIds.has(each.id))) {
       const record = { epoch, encryptedSummary: Buffer.from(summary, 'base64') };
       try {
-        const name = snapshotName(cluster.id, id);
+        const name = snapshotRecordName(cluster.id, id);
         const claimedSummary = { epoch, summary: decryptSummary(cluster.ring, cluster.id, id, record, name) };
-        const isTrue = async (): Promise<boolean> =>
+        const matchesStoredRecord = async (): Promise<boolean> =>
           isDeepStrictEqual(claimedSummary, await ignoreObjectError(readSummaryAndEpoch(cluster, id)));
         summariesById.set(id, claimedSummary);
-        memo.claims.set(name, { timeMs: +parseIdTime(id), isTrue });
+        memo.claims.set(name, { timeMs: +parseIdTime(id), isTrue: matchesStoredRecord });
       } catch (error) {
         // The caller then reads the record.
         if (!(error instanceof KlosetStoreError)) throw error;

@@ -15,11 +15,11 @@ const MAX_REPORTS_READ = 10;
 
 /** Returns a handle for one read-only operation that asks for the same headers several times. */
 export function withReadMemo(store: Store): Store {
-  return store.memo === undefined ? { ...store, memo: new ReadMemo(hasKnownCorruption) } : store;
+  return store.memo === undefined ? { ...store, memo: new ReadMemo(mayHaveCorruptChangeLog) } : store;
 }
 
 /**
- * Returns the handle that a restore passes to `chooseConfirmedPoint`, and then reads its data through. It also takes snapshot summaries
+ * Returns the handle that a restore passes to `chooseAndConfirmRestorePoint`, and then reads its data through. It also takes snapshot summaries
  * from indexes. The other readers do not, because they must report corrupt records.
  */
 export function withRestoreMemo(store: Store): Store {
@@ -32,7 +32,7 @@ export function withRestoreMemo(store: Store): Store {
  * Whether the last check found, or may have found, a corrupt segment header or a wrong header index. The indexes could
  * then contradict the objects that they describe.
  */
-async function hasKnownCorruption(cluster: Cluster, signal: AbortSignal | undefined): Promise<boolean> {
+async function mayHaveCorruptChangeLog(cluster: Cluster, signal: AbortSignal | undefined): Promise<boolean> {
   const reports = await listIds(cluster.store, markerName(cluster.id, 'report', ''), signal);
   const { found = [], problems = 0 } =
     (await readLastCheckReport(cluster, reports.slice(-MAX_REPORTS_READ))) ?? {};

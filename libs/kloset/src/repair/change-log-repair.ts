@@ -7,7 +7,7 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { TRAILER_BYTES } from '../crypto/digests.ts';
 import {
   changeLogObjectName,
-  isJoinedId,
+  isMergedObjectId,
   parseObjectName,
   getSegmentId,
   parseIdTime,
@@ -18,7 +18,7 @@ import { listSnapshots } from '../snapshots/snapshots.ts';
 import { putObject } from '../store/read-object.ts';
 import { type Store } from '../store/store.ts';
 import { findIntactCopy } from './intact-copy.ts';
-import { rejoinObjectSegments } from './rejoin-segments.ts';
+import { rejoinIntactSegmentsFromBytes } from './rejoin-segments.ts';
 import { type RepairOptions, type RepairStep } from './repair-types.ts';
 import { getObjectMagic } from '../change-log/segment-objects.ts';
 import { isIndexId } from '../format/change-log-names.ts';
@@ -44,10 +44,11 @@ export async function planHoleRepairs(
     snapshots.map(({ summary }) => summary),
   );
   const source = from && { ...cluster, store: { ...from, cache: undefined } };
-  const copies = source && holes.length > 0 ? await readSegmentOutlines(source, new Date(0), signal) : [];
+  const otherStoreSegments =
+    source && holes.length > 0 ? await readSegmentOutlines(source, new Date(0), signal) : [];
   const steps = new Map<string, RepairStep>();
   for (const { after, to, next, isAcknowledged } of holes) {
-    const segmentsInGap = copies.filter(
+    const segmentsInGap = otherStoreSegments.filter(
       (each) =>
         each.etcdCluster === next.etcdCluster &&
         each.timeline === next.timeline &&
@@ -70,7 +71,7 @@ export async function planHoleRepairs(
 }
 
 /** Records that revisions are lost for good, so that later checks list them as a gap. A copy that turns up later can still fill it. */
-export async function putLossRecord(
+export async function recordRevisionsAsLost(
   cluster: Cluster,
   { after, to }: RevisionSpan,
   { id, etcdCluster, timeline }: Pick<SegmentOutline, 'id' | 'etcdCluster' | 'timeline'>,
@@ -101,7 +102,8 @@ export async function putChangeLogCopy(
     await putObject(cluster.store, name, bytes);
     return;
   }
-  if (isJoinedId(id)) return rejoinObjectSegments(cluster, { id, modified: arrivedAt }, bytes, undefined);
+  if (isMergedObjectId(id))
+    return rejoinIntactSegmentsFromBytes(cluster, { id, modified: arrivedAt }, bytes, undefined);
   if (arrivedAfterEpochEnd(cluster.ring, epoch, arrivedAt)) return;
   const { head, chunkAt } = splitSegmentObject(bytes, name);
   const joinedSegments = joinSegments(cluster, [

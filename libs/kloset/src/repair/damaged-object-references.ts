@@ -3,7 +3,7 @@ import { type Claim } from '../check/check-records-against-tables.ts';
 import { type Cluster, readSnapshot, type SnapshotContent } from '../cluster/cluster-folder.ts';
 import {
   applyReplacementsToMap,
-  applyReplacementsToNeeds,
+  applyReplacementsToNeededObjects,
   type Replacements,
 } from '../damage/replaced-object-markers.ts';
 
@@ -21,31 +21,31 @@ export interface Uses {
 
 export type ReadContent = (snapshot: string) => Promise<SnapshotContent | undefined>;
 
-export async function collectObjectUses(
+export async function collectObjectReferences(
   readContent: ReadContent,
   snapshots: readonly string[],
   objects: readonly string[],
 ): Promise<Uses> {
-  const neededDigests = new Set(objects);
+  const requestedDigests = new Set(objects);
   const sizes = new Map<string, number>();
   const claims = new Map<string, Map<number, Claim>>();
-  const opaqueSnapshots = new Set<string>();
+  const opaqueTableDigests = new Set<string>();
   const locationsByChunk = new Map<string, { table: string; section: number }>();
   for (const snapshot of snapshots) {
     const content = await readContent(snapshot);
     if (content === undefined) continue;
     for (const { digest, size } of content.record.needs)
-      if (neededDigests.has(digest)) sizes.set(digest, size);
+      if (requestedDigests.has(digest)) sizes.set(digest, size);
     for (const { table, live: _, ...claim } of content.map.rowChunks) {
-      if (neededDigests.has(claim.digest))
+      if (requestedDigests.has(claim.digest))
         locationsByChunk.set(claim.digest, { table, section: claim.section });
-      if (!neededDigests.has(table)) continue;
+      if (!requestedDigests.has(table)) continue;
       const tableClaims = claims.get(table) ?? new Map<number, Claim>();
       claims.set(table, tableClaims.set(claim.section, claim));
-      if (content.summary.encoding === 'opaque') opaqueSnapshots.add(table);
+      if (content.summary.encoding === 'opaque') opaqueTableDigests.add(table);
     }
   }
-  return { sizes, claims, opaque: opaqueSnapshots, places: locationsByChunk };
+  return { sizes, claims, opaque: opaqueTableDigests, places: locationsByChunk };
 }
 
 /**
@@ -62,12 +62,12 @@ export async function readWithReplacements(
   const content = await ignoreObjectError(readSnapshot(cluster, snapshot));
   if (content === undefined) return undefined;
   const { record, summary, map } = content;
-  const { needs: neededObjects, replaced: replacedDigests } = applyReplacementsToNeeds(
+  const { needs: neededObjects, replaced: replacedOriginals } = applyReplacementsToNeededObjects(
     record.needs,
     replacements,
   );
   return {
-    record: { ...record, needs: [...neededObjects, ...replacedDigests] },
+    record: { ...record, needs: [...neededObjects, ...replacedOriginals] },
     summary,
     map: applyReplacementsToMap(map, replacements),
   };

@@ -1,25 +1,25 @@
 import { isStorageError } from '@etcd-kloset/storage';
 import { parseObjectName } from '../format/object-names.ts';
-import { verifyChecksumTrailer } from '../crypto/digests.ts';
+import { verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
 import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import {
   type Cluster,
   decryptRecordMap,
   MAX_DELETION_LIST_BYTES,
   MAX_RECORD_BYTES,
-  requireDigest,
+  requireMatchingDigest,
   decryptRecordSummary,
 } from '../cluster/cluster-folder.ts';
 import { decryptClusterName } from '../cluster/cluster-config.ts';
 import { isObjectError } from '../errors.ts';
 import { SEGMENT_BYTES } from '../change-log/segment.ts';
-import { openSegments } from '../change-log/segment-rows.ts';
-import { getObject, readObject, findIntactVersion } from '../store/read-object.ts';
+import { decodeAndVerifySegments } from '../change-log/segment-rows.ts';
+import { readUnverifiedObject, readObject, findIntactVersion } from '../store/read-object.ts';
 import { decryptMarker } from '../markers/markers.ts';
-import { decryptNote } from '../damage/damage-notes.ts';
+import { decryptDamageNote } from '../damage/damage-notes.ts';
 import { type CopyPlace } from './repair-types.ts';
 import { type Store } from '../store/store.ts';
-import { openHeaderIndex } from '../change-log/header-index.ts';
+import { decryptHeaderIndex } from '../change-log/header-index.ts';
 import { isIndexId } from '../format/change-log-names.ts';
 
 /** Deletion lists are the largest of the small objects. */
@@ -38,12 +38,12 @@ function requireIntact(cluster: Cluster, name: string, bytes: Buffer): void {
     decryptRecordSummary(cluster, id, record);
     decryptRecordMap(cluster, id, record);
   } else if (kind === 'config') decryptClusterName(cluster, id, bytes);
-  else if (kind === 'note') decryptNote(cluster, id, bytes);
+  else if (kind === 'note') decryptDamageNote(cluster, id, bytes);
   else if (kind === 'report') decryptMarker(cluster, kind, id, bytes);
-  else if (kind === 'doomed') verifyChecksumTrailer(bytes, name);
-  else if (kind === 'followed' && isIndexId(id)) openHeaderIndex(cluster, id, bytes);
-  else if (kind === 'followed') openSegments(cluster, id, bytes);
-  else requireDigest(bytes, id, name);
+  else if (kind === 'doomed') verifyAndStripChecksumTrailer(bytes, name);
+  else if (kind === 'followed' && isIndexId(id)) decryptHeaderIndex(cluster, id, bytes);
+  else if (kind === 'followed') decodeAndVerifySegments(cluster, id, bytes);
+  else requireMatchingDigest(bytes, id, name);
 }
 
 /** Returns the size limit for an object whose size no record states. */
@@ -101,11 +101,14 @@ export async function findIntactCopy(
  *
  * @returns whether the name is free now
  */
-export async function removeDamaged(cluster: Cluster, name: string, maxBytes: number): Promise<boolean> {
+export async function deleteIfDamaged(cluster: Cluster, name: string, maxBytes: number): Promise<boolean> {
   const { storage } = cluster.store;
   const info = await storage.stat(name);
   if (info === undefined) return true;
-  if (info.size <= maxBytes && isIntact(cluster, name, await getObject(cluster.store, name, maxBytes))) {
+  if (
+    info.size <= maxBytes &&
+    isIntact(cluster, name, await readUnverifiedObject(cluster.store, name, maxBytes))
+  ) {
     return false;
   }
   await storage.delete(name);

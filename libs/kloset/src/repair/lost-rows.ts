@@ -8,7 +8,7 @@ import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { openChunk } from '../objects/chunk-object.ts';
 import { type Cluster, MAX_CHUNK_OBJECT_BYTES } from '../cluster/cluster-folder.ts';
 import { isObjectError } from '../errors.ts';
-import { getObject } from '../store/read-object.ts';
+import { readUnverifiedObject } from '../store/read-object.ts';
 import { type Loss, measureLoss } from '../damage/snapshot-losses.ts';
 
 /** Finds the rows of lost chunks in other chunks. */
@@ -86,12 +86,12 @@ export function computeLossAfterRepair(
 ): Omit<Loss, 'keys' | 'names'> | undefined {
   const unrebuiltChunks = new Set([...lostChunks].filter((digest) => !rebuilds.has(digest)));
   return measureLoss(summary, map, unrebuiltChunks, ({ digest, live, rows }) => {
-    const recoveredRowMap = rebuilds.get(digest)?.held;
-    const remainingRowMap =
-      recoveredRowMap === undefined
+    const recoveredRowBitmap = rebuilds.get(digest)?.held;
+    const remainingRowBitmap =
+      recoveredRowBitmap === undefined
         ? live
-        : (live?.map((byte, at) => byte & recoveredRowMap[at]!) ?? recoveredRowMap);
-    return countLiveRows({ live: remainingRowMap, rows });
+        : (live?.map((byte, at) => byte & recoveredRowBitmap[at]!) ?? recoveredRowBitmap);
+    return countLiveRows({ live: remainingRowBitmap, rows });
   });
 }
 
@@ -105,24 +105,24 @@ export function createLostKeyReader(
 ): (map: SnapshotMap) => Promise<Uint8Array[]> {
   const keysByChunk = new Map<string, Promise<readonly (Uint8Array | undefined)[]>>();
   return async (map) => {
-    const names = new Map<string, Uint8Array>();
-    for (const { digest, live: liveMap } of map.rowChunks) {
+    const lostUserKeys = new Map<string, Uint8Array>();
+    for (const { digest, live: liveRowBitmap } of map.rowChunks) {
       if (!lostChunks.has(digest)) continue;
       const pendingRead = keysByChunk.get(digest) ?? tryReadUserKeys(cluster, digest);
       keysByChunk.set(digest, pendingRead);
-      const recoveredRowMap = rebuilds.get(digest)?.held;
+      const recoveredRowBitmap = rebuilds.get(digest)?.held;
       for (const [row, key] of (await pendingRead).entries()) {
         const isBitSet = (bits: Uint8Array): boolean => (bits[row >>> 3]! & (1 << (row & 7))) !== 0;
         if (
           key === undefined ||
-          (liveMap !== undefined && !isBitSet(liveMap)) ||
-          (recoveredRowMap !== undefined && isBitSet(recoveredRowMap))
+          (liveRowBitmap !== undefined && !isBitSet(liveRowBitmap)) ||
+          (recoveredRowBitmap !== undefined && isBitSet(recoveredRowBitmap))
         )
           continue;
-        names.set(Buffer.from(key).toString('latin1'), key);
+        lostUserKeys.set(Buffer.from(key).toString('latin1'), key);
       }
     }
-    return [...names.values()];
+    return [...lostUserKeys.values()];
   };
 }
 
@@ -132,7 +132,7 @@ async function tryReadUserKeys(
 ): Promise<(Uint8Array | undefined)[]> {
   const name = chunkName(id, digest);
   try {
-    const bytes = await getObject(store, name, MAX_CHUNK_OBJECT_BYTES);
+    const bytes = await readUnverifiedObject(store, name, MAX_CHUNK_OBJECT_BYTES);
     const chunk = openChunk(
       bytes,
       (epoch) => ring.dataPrivateKey(epoch),

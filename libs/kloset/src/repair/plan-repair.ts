@@ -3,7 +3,7 @@ import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { checkStore, resolveClusterFolder } from '../check/check-store.ts';
 import { type CheckProblem } from '../check/check-types.ts';
 import { type Claim } from '../check/check-records-against-tables.ts';
-import { chunkName, parseObjectName, snapshotName, tableName } from '../format/object-names.ts';
+import { chunkName, parseObjectName, snapshotRecordName, tableName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { type TableSection } from '../format/row-index-table.ts';
 import { type KeyRing, needsOwnerError } from '../keys/key-ring.ts';
@@ -16,11 +16,11 @@ import {
   type SnapshotContent,
 } from '../cluster/cluster-folder.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
-import { parseLoss } from '../damage/snapshot-losses.ts';
-import { type Marker, readMarkers } from '../markers/markers.ts';
+import { parseIncompleteMarker } from '../damage/snapshot-losses.ts';
+import { type Marker, readValidMarkers } from '../markers/markers.ts';
 import {
   listReplacementObjects,
-  readReplacements,
+  readActiveReplacements,
   type Replacement,
   type Replacements,
 } from '../damage/replaced-object-markers.ts';
@@ -31,7 +31,7 @@ import {
   createRowFinder,
 } from './lost-rows.ts';
 import {
-  collectObjectUses,
+  collectObjectReferences,
   type ReadContent,
   readWithReplacements,
   type Uses,
@@ -164,7 +164,7 @@ async function planClusterRepair(
     damaged: new Set(),
     undecided: new Set(),
   };
-  const replacements = await readReplacements(cluster, listing.markers.replaced);
+  const replacements = await readActiveReplacements(cluster, listing.markers.replaced);
   // Try to improve on partial replacements. With another store, also try to restore the originals of complete
   // ones.
   const partialReplacements = new Map(
@@ -173,29 +173,32 @@ async function planClusterRepair(
   const replacementsToRepair = options.from === undefined ? partialReplacements : replacements;
   const rebuiltTables = await readRebuiltTables(cluster, replacements);
   if (problems.length + listing.markers.incomplete.length + replacements.size === 0) return planner;
-  const neededProblems: CheckProblem[] = [];
+  const neededObjectProblems: CheckProblem[] = [];
   for (const problem of problems) {
     const isNeeded = problem.neededBy.length > 0 && (problem.kind === 'chunk' || problem.kind === 'table');
-    if (isNeeded) neededProblems.push(problem);
+    if (isNeeded) neededObjectProblems.push(problem);
     else await planStandaloneObjectRepair(planner, problem);
   }
-  neededProblems.push(
+  neededObjectProblems.push(
     ...[...replacementsToRepair].map(([digest, { kind }]) =>
       buildLostOriginalProblem(listing, cluster.id, kind, digest),
     ),
   );
-  const incompleteMarkers = await readMarkers(cluster, 'incomplete', listing.markers.incomplete);
+  const incompleteMarkers = await readValidMarkers(cluster, 'incomplete', listing.markers.incomplete);
   const affectedSnapshots =
     replacements.size > 0
       ? listing.snapshots
       : [
-          ...new Set([...neededProblems.flatMap(({ neededBy }) => neededBy), ...incompleteMarkers.keys()]),
+          ...new Set([
+            ...neededObjectProblems.flatMap(({ neededBy }) => neededBy),
+            ...incompleteMarkers.keys(),
+          ]),
         ].sort();
   const fullReplacements = new Map([...replacements].filter(([digest]) => !partialReplacements.has(digest)));
   const readContent = (snapshot: string): Promise<SnapshotContent | undefined> =>
     readWithReplacements(cluster, snapshot, fullReplacements);
-  const users = await collectObjectUses(readContent, affectedSnapshots, [
-    ...neededProblems.map(({ object }) => parseObjectName(object).id),
+  const objectReferences = await collectObjectReferences(readContent, affectedSnapshots, [
+    ...neededObjectProblems.map(({ object }) => parseObjectName(object).id),
     ...[...rebuiltTables.values()].map(({ table }) => table),
   ]);
 
@@ -204,10 +207,10 @@ async function planClusterRepair(
   const partialReplacementObjects = new Set(
     [...partialReplacements.values()].flatMap(listReplacementObjects).map(({ digest }) => digest),
   );
-  for (const problem of neededProblems) {
+  for (const problem of neededObjectProblems) {
     const { id: digest } = parseObjectName(problem.object);
-    const size = users.sizes.get(digest);
-    if (size !== undefined && (await planRestoreFromCopy(planner, problem, size))) continue;
+    const size = objectReferences.sizes.get(digest);
+    if (size !== undefined && (await tryPlanRestoreFromCopy(planner, problem, size))) continue;
     planner.damaged.add(digest);
     // Skip it if it has a complete replacement, or is an unneeded part of a partial one.
     if (
@@ -222,10 +225,17 @@ async function planClusterRepair(
     } else (problem.kind === 'chunk' ? lostChunks : lostTables).add(digest);
   }
   const rebuilds = findRowsAlreadyRecovered(planner, partialReplacements, lostChunks);
-  for (const [digest, rebuild] of await searchForLostRows(planner, lostChunks, lostTables, users)) {
+  for (const [digest, rebuild] of await searchForLostRows(
+    planner,
+    lostChunks,
+    lostTables,
+    objectReferences,
+  )) {
     if (rebuild.found <= (rebuilds.get(digest)?.found ?? 0)) continue;
     rebuilds.set(digest, rebuild);
-    const object = neededProblems.find((problem) => parseObjectName(problem.object).id === digest)!.object;
+    const object = neededObjectProblems.find(
+      (problem) => parseObjectName(problem.object).id === digest,
+    )!.object;
     planner.steps.push({ cluster, object, do: 'make chunk', rebuild });
   }
   await planIncompleteMarkers(
@@ -236,18 +246,39 @@ async function planClusterRepair(
     incompleteMarkers,
   );
   const listTableSections = (table: string): Claim[] =>
-    [...(users.claims.get(table)?.values() ?? [])].filter((claim) => !lostChunks.has(claim.digest));
+    [...(objectReferences.claims.get(table)?.values() ?? [])].filter(
+      (claim) => !lostChunks.has(claim.digest),
+    );
   for (const [lostDigest, { table, described }] of rebuiltTables) {
     const object = tableName(cluster.id, lostDigest);
     const sections = listTableSections(table);
-    const isBetter = sections.some(({ digest }) => !described.has(digest));
-    if (!isBetter || lostTables.has(table) || planner.steps.some((step) => step.object === object)) continue;
-    planner.steps.push({ cluster, object, do: 'make table', sections, isOpaque: users.opaque.has(table) });
+    const hasUndescribedChunks = sections.some(({ digest }) => !described.has(digest));
+    if (
+      !hasUndescribedChunks ||
+      lostTables.has(table) ||
+      planner.steps.some((step) => step.object === object)
+    )
+      continue;
+    planner.steps.push({
+      cluster,
+      object,
+      do: 'make table',
+      sections,
+      isOpaque: objectReferences.opaque.has(table),
+    });
   }
   for (const digest of lostTables) {
     const sections = listTableSections(digest);
-    const object = neededProblems.find((problem) => parseObjectName(problem.object).id === digest)!.object;
-    planner.steps.push({ cluster, object, do: 'make table', sections, isOpaque: users.opaque.has(digest) });
+    const object = neededObjectProblems.find(
+      (problem) => parseObjectName(problem.object).id === digest,
+    )!.object;
+    planner.steps.push({
+      cluster,
+      object,
+      do: 'make table',
+      sections,
+      isOpaque: objectReferences.opaque.has(digest),
+    });
   }
   return planner;
 }
@@ -321,10 +352,11 @@ async function planStandaloneObjectRepair(planner: RepairPlanner, problem: Check
   )
     return void steps.push({ cluster, object, do: 'remove' });
   const isReplaceable = kind === 'snapshot' || kind === 'config' || kind === 'followed';
-  if (isReplaceable && (await planRestoreFromCopy(planner, problem, getMaxObjectBytes(object)))) return;
-  const isOld = kind === 'config' && parseObjectName(object).id !== listing.configs.at(-1);
+  if (isReplaceable && (await tryPlanRestoreFromCopy(planner, problem, getMaxObjectBytes(object)))) return;
+  const isSupersededConfig = kind === 'config' && parseObjectName(object).id !== listing.configs.at(-1);
   // These can be deleted, because no snapshot needs them or a newer object supersedes them.
-  const isDeletable = isOld || ['chunk', 'table', 'note', 'report', 'doomed', 'followed'].includes(kind);
+  const isDeletable =
+    isSupersededConfig || ['chunk', 'table', 'note', 'report', 'doomed', 'followed'].includes(kind);
   if (isDeletable && (problem.problem === 'rotten' || problem.problem === 'malformed')) {
     steps.push({ cluster, object, do: 'remove' });
   } else remainingProblems.push({ object, why: explainUnrepaired(problem, message) });
@@ -345,7 +377,7 @@ function explainUnrepaired({ kind, problem }: CheckProblem, message: string): st
 /**
  * @returns true if an intact copy was found, or if a frozen copy must be thawed before anything is decided
  */
-async function planRestoreFromCopy(
+async function tryPlanRestoreFromCopy(
   planner: RepairPlanner,
   { object, problem }: CheckProblem,
   size: number,
@@ -427,9 +459,9 @@ async function planIncompleteMarkers(
     options.signal?.throwIfAborted();
     const content = await readContent(snapshot);
     if (content === undefined || content.record.needs.some(({ digest }) => undecided.has(digest))) continue;
-    const object = snapshotName(cluster.id, snapshot);
+    const object = snapshotRecordName(cluster.id, snapshot);
     const marker = incompleteMarkers.get(snapshot);
-    const previousLoss = marker && parseLoss(marker);
+    const previousLoss = marker && parseIncompleteMarker(marker);
     const loss = computeLossAfterRepair(content.summary, content.map, lostChunks);
     if (loss === undefined) {
       if (marker !== undefined) steps.push({ cluster, object, do: 'mark whole', snapshot });

@@ -11,7 +11,7 @@ import { decodeHeader } from '../objects/header.ts';
 import { type HashRowInto, createRowHasher } from '../crypto/digests.ts';
 import { type Cluster, readChunk, withDigest, encryptTable } from '../cluster/cluster-folder.ts';
 import { putObject } from '../store/read-object.ts';
-import { putReplacement } from '../damage/replaced-object-markers.ts';
+import { putReplacementMarker } from '../damage/replaced-object-markers.ts';
 import { type ChunkRebuild } from './repair-types.ts';
 
 /** Rebuilds a lost table from its chunks, and records the new table as its replacement. */
@@ -25,9 +25,9 @@ export async function rebuildTable(
   // Records refer to sections by index, so an unneeded section is left as an empty placeholder.
   const rebuiltSections = Array.from({ length: count }, (): TableSection => NO_SECTION);
   for (const claim of sections)
-    rebuiltSections[claim.section] = await rebuildSection(cluster, claim, isOpaque);
+    rebuiltSections[claim.section] = await rebuildTableSection(cluster, claim, isOpaque);
   const table = await putTable(cluster, rebuiltSections);
-  await putReplacement(cluster, lostDigest, { kind: 'table', table }, now);
+  await putReplacementMarker(cluster, lostDigest, { kind: 'table', table }, now);
 }
 
 /**
@@ -54,12 +54,12 @@ export async function rebuildChunk(
       tombstones.set(row, decodedRows.isTombstone(location.row));
     }
   }
-  const order = locatedRows.map(({ row }) => row);
-  const parts = order.map((row) => encodedRows.get(row)!);
+  const rowIndexes = locatedRows.map(({ row }) => row);
+  const parts = rowIndexes.map((row) => encodedRows.get(row)!);
   const payload = encodeRowsPayload({
     bytes: Buffer.concat(parts),
     lengths: Uint32Array.from(parts, ({ length }) => length),
-    tombstones: Uint8Array.from(order, (row) => (tombstones.get(row)! ? 1 : 0)),
+    tombstones: Uint8Array.from(rowIndexes, (row) => (tombstones.get(row)! ? 1 : 0)),
   });
   const key = { store: ring.store, cluster: id, epoch: ring.epoch };
   const encryptedChunk = withDigest(encryptChunk(ring.dataPublicKey(ring.epoch), key, 'rows', payload));
@@ -72,7 +72,7 @@ export async function rebuildChunk(
   const section = buildTableSection(encryptedChunk, columns);
   const table = await putTable(cluster, [section]);
   const { rows: count, plainBytes, firstMain, firstSub } = section;
-  await putReplacement(
+  await putReplacementMarker(
     cluster,
     lostDigest,
     {
@@ -108,18 +108,18 @@ async function putTable(
   return { digest, size };
 }
 
-async function rebuildSection(cluster: Cluster, claim: Claim, isOpaque: boolean): Promise<TableSection> {
+async function rebuildTableSection(cluster: Cluster, claim: Claim, isOpaque: boolean): Promise<TableSection> {
   const { chunk, hashRow } = await readAndOpenChunk(cluster, claim.digest, claim.objectSize);
   const columns = isOpaque
     ? computeBlockColumns(decodeBlocksPayload(chunk.index(), chunk.values()), hashRow)
     : computeRowColumns(decodeRowsPayload(chunk.index(), chunk.values()), hashRow);
   const rebuiltSection = buildTableSection({ digest: claim.digest, size: claim.objectSize }, columns);
-  const isAsClaimed =
+  const matchesSnapshotMap =
     rebuiltSection.rows === claim.rows &&
     rebuiltSection.plainBytes === claim.plainBytes &&
     rebuiltSection.firstMain === claim.firstMain &&
     rebuiltSection.firstSub === claim.firstSub;
-  if (isAsClaimed) return rebuiltSection;
+  if (matchesSnapshotMap) return rebuiltSection;
   throw new KlosetStoreError(
     'object.malformed',
     `the chunk ${claim.digest} does not hold the rows that snapshots expect there`,

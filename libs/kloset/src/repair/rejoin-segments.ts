@@ -3,7 +3,7 @@ import { changeLogObjectName } from '../format/object-names.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { SEGMENT_BYTES, openSegmentHeader, requireChunkMatchesHeader } from '../change-log/segment.ts';
 import { joinSegments, verifyAndListSegmentsUnlessRevoked } from '../change-log/joined-segments.ts';
-import { getObject } from '../store/read-object.ts';
+import { readUnverifiedObject } from '../store/read-object.ts';
 
 /**
  * Writes the intact segments of a joined object into a new joined object. The segment headers must be
@@ -15,13 +15,17 @@ export async function rejoinIntactSegments(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const name = changeLogObjectName(cluster.id, id);
-  const bytes = await ignoreObjectError(getObject(cluster.store, name, SEGMENT_BYTES.most, signal), signal);
+  const bytes = await ignoreObjectError(
+    readUnverifiedObject(cluster.store, name, SEGMENT_BYTES.most, signal),
+    signal,
+  );
   const modifiedAt = (await cluster.store.storage.stat(name, { signal }))?.modified ?? new Date();
-  if (bytes !== undefined) await rejoinObjectSegments(cluster, { id, modified: modifiedAt }, bytes, signal);
+  if (bytes !== undefined)
+    await rejoinIntactSegmentsFromBytes(cluster, { id, modified: modifiedAt }, bytes, signal);
 }
 
 /** Like {@link rejoinIntactSegments}, for an object that has been read. */
-export async function rejoinObjectSegments(
+export async function rejoinIntactSegmentsFromBytes(
   cluster: Cluster,
   object: { readonly id: string; readonly modified: Date },
   bytes: Buffer,

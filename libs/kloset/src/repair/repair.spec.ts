@@ -7,12 +7,12 @@ import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { type PlainRow, sampleRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { chunkName, clusterConfigObjectName, snapshotName, tableName } from '../format/object-names.ts';
+import { chunkName, clusterConfigObjectName, snapshotRecordName, tableName } from '../format/object-names.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { listClusterObjects } from '../cluster/cluster-folder.ts';
-import { decryptLostKeys, readLoss } from '../damage/snapshot-losses.ts';
+import { decryptLostEtcdKeyNames, readIncompleteMarker } from '../damage/snapshot-losses.ts';
 import { readMarker } from '../markers/markers.ts';
-import { findSnapshot, resolveSnapshot } from '../snapshots/snapshots.ts';
+import { findSnapshot, readSnapshotWithRepairs } from '../snapshots/snapshots.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { withSimulatedVersioning } from '../spec-support/versioned-storage.ts';
 import { planRepair } from './plan-repair.ts';
@@ -54,7 +54,7 @@ const chunk = ({ cluster, map }: SnapshotParts, at = 0): string =>
 
 const table = ({ cluster, map }: SnapshotParts): string => tableName(cluster.id, map.tables[0]!.digest);
 
-const record = ({ cluster, summary }: SnapshotParts): string => snapshotName(cluster.id, summary.id);
+const record = ({ cluster, summary }: SnapshotParts): string => snapshotRecordName(cluster.id, summary.id);
 
 const gone = (): undefined => undefined;
 
@@ -149,7 +149,7 @@ describe('a lost table', () => {
     expect(steps(await runRepair())).toEqual([`make table ${table(first)}`]);
     expect(await isIntact()).toBe(true);
     expect(await checkStore(test)).toMatchObject({ sound: true, orphans: { count: 0 } });
-    const found = await resolveSnapshot(await findSnapshot(test.store, test.ring, 'latest'));
+    const found = await readSnapshotWithRepairs(await findSnapshot(test.store, test.ring, 'latest'));
     expect(found.map.tables.map(({ digest }) => digest)).not.toContain(first.map.tables[0]!.digest);
     expect(found.map.rowChunks).toHaveLength(3);
   });
@@ -157,7 +157,9 @@ describe('a lost table', () => {
   it('is rebuilt again if its replacement is lost too', async () => {
     await damageObject(test.folder, table(first), gone);
     await runRepair();
-    const { map } = await resolveSnapshot(await findSnapshot(test.store, test.ring, first.summary.id));
+    const { map } = await readSnapshotWithRepairs(
+      await findSnapshot(test.store, test.ring, first.summary.id),
+    );
     await damageObject(test.folder, tableName(first.cluster.id, map.tables[0]!.digest), flipped);
     await checkStore(test, { ring: test.ring });
     await runRepair();
@@ -180,9 +182,9 @@ describe('a lost chunk without a copy', () => {
       sound: true,
       incomplete: [{ snapshot: first.summary.id }, { snapshot: second.summary.id }],
     });
-    const loss = (await readLoss(first.cluster, first.summary.id))!;
+    const loss = (await readIncompleteMarker(first.cluster, first.summary.id))!;
     expect(loss).toMatchObject({ rows: 20, ofRows: 40, buckets: false, files: [], keys: 5 });
-    const names = decryptLostKeys(first.cluster, first.summary.id, loss).map((key) =>
+    const names = decryptLostEtcdKeyNames(first.cluster, first.summary.id, loss).map((key) =>
       Buffer.from(key).toString(),
     );
     expect(names.sort()).toEqual([0, 1, 2, 3, 4].map((pod) => `/registry/pods/${pod}`));
@@ -193,9 +195,9 @@ describe('a lost chunk without a copy', () => {
     expect(
       JSON.stringify(await readMarker(maintenanceCluster, 'incomplete', first.summary.id)),
     ).not.toContain('registry');
-    expect(await captureErrorCode(() => decryptLostKeys(maintenanceCluster, first.summary.id, loss))).toBe(
-      'key.needs-owner',
-    );
+    expect(
+      await captureErrorCode(() => decryptLostEtcdKeyNames(maintenanceCluster, first.summary.id, loss)),
+    ).toBe('key.needs-owner');
     expect(steps(await runRepair())).toEqual([]);
   });
 
@@ -210,8 +212,8 @@ describe('a lost chunk without a copy', () => {
       doubt: expect.stringContaining('20 of 49 rows') as string,
     });
     const found = await findSnapshot(test.store, test.ring, second.summary.id);
-    expect(await captureErrorCode(() => resolveSnapshot(found))).toBe('snapshot.incomplete');
-    expect((await resolveSnapshot(found, true)).map.rowChunks).toHaveLength(2);
+    expect(await captureErrorCode(() => readSnapshotWithRepairs(found))).toBe('snapshot.incomplete');
+    expect((await readSnapshotWithRepairs(found, true)).map.rowChunks).toHaveLength(2);
   });
 
   it('is rebuilt from rows that a later backup stored, which completes the snapshots', async () => {
@@ -222,7 +224,7 @@ describe('a lost chunk without a copy', () => {
     expect(done).toContain(`make chunk ${chunk(first)}`);
     expect(await isIntact()).toBe(true);
     expect((await listClusterObjects(first.cluster)).markers.incomplete).toEqual([]);
-    const found = await resolveSnapshot(await findSnapshot(test.store, test.ring, first.summary.id));
+    const found = await readSnapshotWithRepairs(await findSnapshot(test.store, test.ring, first.summary.id));
     expect(found.loss).toBeUndefined();
   });
 
@@ -231,7 +233,7 @@ describe('a lost chunk without a copy', () => {
     const kept: PlainRow[] = base.filter((_, row) => row !== 3 && row !== 17);
     await putSnapshot(test, { cluster: 'prod', chunks: [kept], time: hour(2) });
     await runRepair();
-    expect(await readLoss(first.cluster, first.summary.id)).toMatchObject({
+    expect(await readIncompleteMarker(first.cluster, first.summary.id)).toMatchObject({
       objects: [],
       rows: 2,
       ofRows: 40,
@@ -239,7 +241,7 @@ describe('a lost chunk without a copy', () => {
     });
     expect(await isIntact()).toBe(true);
     const found = await findSnapshot(test.store, test.ring, first.summary.id);
-    const { map } = await resolveSnapshot(found, true);
+    const { map } = await readSnapshotWithRepairs(found, true);
     expect(map.rowChunks.map(({ rows }) => rows)).toEqual([18, 20]);
     expect(steps(await runRepair())).toEqual([]);
   });
@@ -249,14 +251,17 @@ describe('a lost chunk without a copy', () => {
     await damageObject(test.folder, chunk(first), gone);
     await runRepair();
     expect(await isIntact()).toBe(true);
-    expect(await readLoss(first.cluster, first.summary.id)).toMatchObject({ rows: 20, ofRows: 40 });
+    expect(await readIncompleteMarker(first.cluster, first.summary.id)).toMatchObject({
+      rows: 20,
+      ofRows: 40,
+    });
   });
 });
 
 describe('data that was recorded as lost', () => {
   const kept: PlainRow[] = base.filter((_, row) => row !== 3 && row !== 17);
   const lossOfFirst = async () =>
-    (await resolveSnapshot(await findSnapshot(test.store, test.ring, first.summary.id), true)).loss;
+    (await readSnapshotWithRepairs(await findSnapshot(test.store, test.ring, first.summary.id), true)).loss;
 
   it.each([
     ['all rows', gone, []],
@@ -318,7 +323,10 @@ describe('data that was recorded as lost', () => {
     await damageObject(test.folder, chunk(first), gone);
     const again = await putSnapshot(test, { cluster: 'prod', chunks: [kept], time: hour(2) });
     await runRepair();
-    const { map } = await resolveSnapshot(await findSnapshot(test.store, test.ring, first.summary.id), true);
+    const { map } = await readSnapshotWithRepairs(
+      await findSnapshot(test.store, test.ring, first.summary.id),
+      true,
+    );
     await damageObject(test.folder, chunkName(first.cluster.id, map.rowChunks[0]!.digest), gone);
     await damageObject(test.folder, chunk(again), gone);
     await runRepair();
@@ -365,6 +373,9 @@ it('a repair that crashed after any of its writes is completed by the next ones'
     while (steps(await runRepair()).length > 0) again++;
     expect(again).toBeLessThan(4);
     expect(await isIntact()).toBe(true);
-    expect(await readLoss(second.cluster, second.summary.id)).toMatchObject({ objects: [], rows: 8 });
+    expect(await readIncompleteMarker(second.cluster, second.summary.id)).toMatchObject({
+      objects: [],
+      rows: 8,
+    });
   }
 });

@@ -1,16 +1,16 @@
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { isJoinedId, parseObjectName } from '../format/object-names.ts';
+import { isMergedObjectId, parseObjectName } from '../format/object-names.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putIncompleteMarker } from '../damage/snapshot-losses.ts';
 import { deleteMarker } from '../markers/markers.ts';
 import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
 import { putObject } from '../store/read-object.ts';
 import { recordNoReplacement } from '../damage/replaced-object-markers.ts';
-import { putChangeLogCopy, putLossRecord } from './change-log-repair.ts';
+import { putChangeLogCopy, recordRevisionsAsLost } from './change-log-repair.ts';
 import { rejoinIntactSegments } from './rejoin-segments.ts';
 import { rebuildChunk, rebuildTable } from './rebuild-objects.ts';
 import { type RepairOptions, type RepairPlan, type RepairResult, type RepairStep } from './repair-types.ts';
-import { getMaxObjectBytes, removeDamaged, findIntactCopy } from './intact-copy.ts';
+import { getMaxObjectBytes, deleteIfDamaged, findIntactCopy } from './intact-copy.ts';
 import { isIndexId } from '../format/change-log-names.ts';
 
 /**
@@ -30,12 +30,12 @@ export async function repair(
   const completedSteps: RepairStep[] = [];
   const failedSteps: { step: RepairStep; error: Error }[] = [];
   /** The lost objects that already have a marker. Many snapshots lose the same ones. */
-  const markedLost = new Set<string>();
+  const digestsMarkedLost = new Set<string>();
   for (const step of steps) {
     options.signal?.throwIfAborted();
     onStep(step);
     try {
-      await executeRepairStep(step, options, markedLost);
+      await executeRepairStep(step, options, digestsMarkedLost);
       completedSteps.push(step);
     } catch (error) {
       if (!isObjectError(error)) throw error;
@@ -54,7 +54,7 @@ export async function repair(
 async function executeRepairStep(
   step: RepairStep,
   options: Pick<RepairOptions, 'from' | 'signal' | 'now'>,
-  markedLost: Set<string>,
+  digestsMarkedLost: Set<string>,
 ): Promise<void> {
   const { cluster, object } = step;
   const now = options.now?.() ?? new Date();
@@ -68,20 +68,20 @@ async function executeRepairStep(
       return rebuildTable(cluster, digest, step, now);
     case 'mark incomplete':
       for (const lostDigest of step.loss.objects) {
-        if (!markedLost.has(lostDigest)) await recordNoReplacement(cluster, lostDigest, now);
-        markedLost.add(lostDigest);
+        if (!digestsMarkedLost.has(lostDigest)) await recordNoReplacement(cluster, lostDigest, now);
+        digestsMarkedLost.add(lostDigest);
       }
       return putIncompleteMarker(cluster, step.snapshot, step.loss, step.keys, now);
     case 'mark whole':
       return deleteMarker(cluster, 'incomplete', step.snapshot);
     case 'mark lost':
-      return putLossRecord(cluster, step.revisions, step.next);
+      return recordRevisionsAsLost(cluster, step.revisions, step.next);
     case 'remove':
-      if (isJoinedId(digest)) await rejoinIntactSegments(cluster, digest, options.signal);
+      if (isMergedObjectId(digest)) await rejoinIntactSegments(cluster, digest, options.signal);
       // Delete a header index without confirming the damage. An index that decrypts may still differ from the segment
       // headers, and nothing depends on it.
       if (isIndexId(digest)) await cluster.store.storage.delete(object);
-      else await removeDamaged(cluster, object, getMaxObjectBytes(object));
+      else await deleteIfDamaged(cluster, object, getMaxObjectBytes(object));
   }
 }
 
@@ -100,7 +100,7 @@ async function restoreFromCopy(
       context: { object: name },
     });
   }
-  if (!isMissing && !(await removeDamaged(cluster, name, size))) return;
+  if (!isMissing && !(await deleteIfDamaged(cluster, name, size))) return;
   if (parseObjectName(name).kind === 'followed') await putChangeLogCopy(cluster, name, copy.bytes, from);
   else await putObject(cluster.store, name, copy.bytes);
 }

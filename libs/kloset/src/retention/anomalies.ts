@@ -1,9 +1,9 @@
-import { isExtraBase } from '../change-log/replay-limit.ts';
+import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
 import { parseIdTime } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import {
   type Candidate,
-  arrivedOnTime,
+  wasStoredSoonAfterTaken,
   type BackupSchedule,
   findSnapshotsCloserThanScheduled,
 } from './choose-snapshots-to-keep.ts';
@@ -48,11 +48,11 @@ export function findAnomaly(
   }
   // Also check without the extra base snapshots that the follower takes. They follow no schedule, and could hide one
   // large loss of keys by splitting it into small steps.
-  const scheduledSnapshots = oldestFirst.filter(({ summary }) => !isExtraBase(summary));
+  const scheduledSnapshots = oldestFirst.filter(({ summary }) => !isExtraBaseSnapshot(summary));
   return (
     findKeyCountDrop(oldestFirst, isNotYetAccepted) ??
     findKeyCountDrop(scheduledSnapshots, isNotYetAccepted) ??
-    findExcessSnapshots(scheduledSnapshots, schedule)
+    findTooManySnapshotsAnomaly(scheduledSnapshots, schedule)
   );
 }
 
@@ -69,15 +69,16 @@ function findKeyCountDrop(
       (summary.parent === undefined ? undefined : summariesById.get(summary.parent)) ?? previousSnapshot;
     previousSnapshot = summary;
     if (!isNew(candidate) || parent === undefined || parent.encoding === 'opaque') continue;
-    const [parentCount, currentCount] = comparableKeyOrRowCounts(parent, summary);
-    if (!isHalved(parentCount, currentCount) || isExplainedByCompaction(parent, summary)) continue;
+    const [parentCount, currentCount] = getComparableKeyOrRowCounts(parent, summary);
+    if (!hasLostOverHalfOfKeys(parentCount, currentCount) || isExplainedByCompaction(parent, summary))
+      continue;
     const message = `${summary.id} has ${currentCount} keys; ${parent.id}, the one before it, had ${parentCount}`;
     return { code: 'retention.collapse', message, snapshot: summary.id };
   }
   return undefined;
 }
 
-function isHalved(had: number, has: number): boolean {
+function hasLostOverHalfOfKeys(had: number, has: number): boolean {
   return had >= MIN_KEYS && has * 2 < had;
 }
 
@@ -90,7 +91,7 @@ function isExplainedByCompaction(parent: SnapshotSummary, summary: SnapshotSumma
   if (currentCount < MIN_KEYS || parentCount === 0 || summary.compactRevision <= parent.compactRevision)
     return false;
   const compactedRevisions = Math.min(parent.revision, summary.compactRevision) - parent.compactRevision;
-  return !isHalved(
+  return !hasLostOverHalfOfKeys(
     parentCount - compactedRevisions,
     currentCount - (summary.revision - summary.compactRevision),
   );
@@ -100,7 +101,7 @@ function isExplainedByCompaction(parent: SnapshotSummary, summary: SnapshotSumma
  * Compares Kubernetes key counts if the parent has one. Otherwise compares row counts, less the rows that a
  * compaction may have removed.
  */
-function comparableKeyOrRowCounts(
+function getComparableKeyOrRowCounts(
   parent: SnapshotSummary,
   summary: SnapshotSummary,
 ): [had: number, has: number] {
@@ -109,22 +110,22 @@ function comparableKeyOrRowCounts(
   return [parent.rows.total - compactedRevisions, summary.rows.total];
 }
 
-function findExcessSnapshots(
+function findTooManySnapshotsAnomaly(
   oldestFirst: readonly SummarizedCandidate[],
   schedule: BackupSchedule,
 ): RetentionAnomaly | undefined {
   const { every: intervalMs } = schedule;
   if (intervalMs === undefined) return undefined;
-  const onTimeSnapshots = oldestFirst.filter(arrivedOnTime);
-  const close = findSnapshotsCloserThanScheduled(onTimeSnapshots, schedule);
-  const [firstSnapshot] = onTimeSnapshots.filter(({ id }) => close.has(id));
+  const onTimeSnapshots = oldestFirst.filter(wasStoredSoonAfterTaken);
+  const tooCloseIds = findSnapshotsCloserThanScheduled(onTimeSnapshots, schedule);
+  const [firstSnapshot] = onTimeSnapshots.filter(({ id }) => tooCloseIds.has(id));
   if (firstSnapshot === undefined) return undefined;
   // For each run of close snapshots, compare their number with what the schedule allows in that time.
   let excess = 0;
   let firstInRun: SummarizedCandidate | undefined;
   let count = 0;
   for (const candidate of [...onTimeSnapshots, undefined]) {
-    if (candidate !== undefined && close.has(candidate.id)) {
+    if (candidate !== undefined && tooCloseIds.has(candidate.id)) {
       firstInRun ??= candidate;
       count++;
       const scheduledCount = Math.floor((+candidate.time - +firstInRun.time) / intervalMs) + 1;
@@ -134,7 +135,7 @@ function findExcessSnapshots(
       count = 0;
     }
   }
-  const total = close.size;
+  const total = tooCloseIds.size;
   if (excess <= MANUAL_BACKUPS && total <= 4 * MANUAL_BACKUPS) return undefined;
   const message = `${total} snapshots since ${firstSnapshot.id} are closer together than the backup interval of ${Math.round(intervalMs / 60_000)} minutes`;
   return { code: 'retention.too-many', message, snapshot: firstSnapshot.id };
@@ -153,19 +154,24 @@ const MIN_SAMPLES = 4;
  */
 export function estimateBackupInterval(oldestFirst: readonly SummarizedCandidate[]): number | undefined {
   /** Maps each extra base snapshot to its nearest ancestor that is not an extra base snapshot. */
-  const ancestors = new Map<string, string | undefined>();
+  const regularAncestorByExtraBase = new Map<string, string | undefined>();
   const skipExtraBases = (id: string | undefined): string | undefined =>
-    id !== undefined && ancestors.has(id) ? ancestors.get(id) : id;
+    id !== undefined && regularAncestorByExtraBase.has(id) ? regularAncestorByExtraBase.get(id) : id;
   for (const { id, summary } of oldestFirst)
-    if (isExtraBase(summary)) ancestors.set(id, skipExtraBases(summary.parent));
-  const distances = oldestFirst
-    .filter((each) => arrivedOnTime(each) && each.summary.source === 'cluster' && !ancestors.has(each.id))
+    if (isExtraBaseSnapshot(summary)) regularAncestorByExtraBase.set(id, skipExtraBases(summary.parent));
+  const intervalsMs = oldestFirst
+    .filter(
+      (each) =>
+        wasStoredSoonAfterTaken(each) &&
+        each.summary.source === 'cluster' &&
+        !regularAncestorByExtraBase.has(each.id),
+    )
     .flatMap(({ time, summary }) => {
       const parent = skipExtraBases(summary.parent);
       return parent === undefined ? [] : [+time - +parseIdTime(parent)];
     })
     .filter((distance) => distance > 0)
     .slice(-MAX_SAMPLES);
-  if (distances.length < MIN_SAMPLES) return undefined;
-  return distances.sort((a, b) => a - b)[Math.floor(distances.length / 2)];
+  if (intervalsMs.length < MIN_SAMPLES) return undefined;
+  return intervalsMs.sort((a, b) => a - b)[Math.floor(intervalsMs.length / 2)];
 }

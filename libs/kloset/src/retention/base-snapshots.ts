@@ -1,7 +1,7 @@
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
-import { getSnapshotSpan } from '../change-log/change-log-holes.ts';
-import { findReplayLimit, measureReplay } from '../change-log/replay-limit.ts';
+import { getSnapshotRevisionSpan } from '../change-log/change-log-holes.ts';
+import { computeMaxReplayCost, estimateReplayCost } from '../change-log/replay-limit.ts';
 import { planReplay } from '../change-log/replay-plan.ts';
 import { type SegmentOutline } from '../change-log/segment-header-summaries.ts';
 import { readTimelines } from '../change-log/timelines.ts';
@@ -33,8 +33,8 @@ export function canBeBaseSnapshot({
  * has writes that the follower did not store, for example just before etcd lost its data.
  *
  * @param oldestFirst the snapshots that can be a base
- * @param stays whether the retention policy keeps a snapshot anyway
- * @param minReplayLimitBytes see `findReplayLimit`
+ * @param isKeptByPolicy whether the retention policy keeps a snapshot anyway
+ * @param minReplayLimitBytes see `computeMaxReplayCost`
  * @returns the ids of the additional snapshots to keep
  * @throws StorageError; the signal's reason
  */
@@ -42,14 +42,14 @@ export async function findRequiredBaseSnapshots(
   cluster: Cluster,
   listing: ClusterListing,
   oldestFirst: readonly SnapshotSummary[],
-  stays: (id: string) => boolean,
+  isKeptByPolicy: (id: string) => boolean,
   {
     signal,
     minReplayLimitBytes,
   }: { readonly signal?: AbortSignal | undefined; readonly minReplayLimitBytes?: number | undefined },
 ): Promise<ReadonlySet<string>> {
-  const bases = new Set<string>();
-  if (oldestFirst.every(({ id }) => stays(id))) return bases;
+  const requiredBaseIds = new Set<string>();
+  if (oldestFirst.every(({ id }) => isKeptByPolicy(id))) return requiredBaseIds;
   const corruptDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
   for (const { snapshots, segments } of await readTimelines(cluster, oldestFirst, signal)) {
     const unusableIds = new Set(
@@ -64,40 +64,43 @@ export async function findRequiredBaseSnapshots(
       const untilMs = successor === undefined ? Infinity : Date.parse(successor.time);
       // A repair may restore a corrupt segment, so its base snapshot is still needed.
       const plan = planReplay(summary, target, segments);
-      const isReplayed = plan.segments.length > 0;
-      const replayBytes = measureReplay(plan.segments);
+      const hasSegmentsToReplay = plan.segments.length > 0;
+      const replayBytes = estimateReplayCost(plan.segments);
       if (base !== undefined) base.replayBytes += replayBytes;
-      if (!stays(summary.id) && (isReplayed || isLastWithLoggedRevision(summary, nextSnapshot, segments))) {
+      if (
+        !isKeptByPolicy(summary.id) &&
+        (hasSegmentsToReplay || holdsRevisionCompactedInNext(summary, nextSnapshot, segments))
+      ) {
         if (base !== undefined)
           base.isDamaged ??= await isSnapshotDamaged(cluster, listing, corruptDigests, base.summary.id);
-        if (base === undefined || base.isDamaged === true) bases.add(summary.id);
-        else if (isReplayed) {
+        if (base === undefined || base.isDamaged === true) requiredBaseIds.add(summary.id);
+        else if (hasSegmentsToReplay) {
           const isTooOld = untilMs - Date.parse(base.summary.time) > MAX_REPLAY_MS;
-          if (isTooOld || base.replayBytes > findReplayLimit(base.summary, minReplayLimitBytes))
-            bases.add(summary.id);
+          if (isTooOld || base.replayBytes > computeMaxReplayCost(base.summary, minReplayLimitBytes))
+            requiredBaseIds.add(summary.id);
         }
       }
-      const hasLastWrites =
+      const hasWritesAfterChangeLog =
         nextSnapshot === undefined &&
         segments.length > 0 &&
         segments.every(({ to }) => to < summary.revision);
-      if (hasLastWrites && !stays(summary.id)) bases.add(summary.id);
-      if (stays(summary.id) || bases.has(summary.id)) base = { summary, replayBytes };
+      if (hasWritesAfterChangeLog && !isKeptByPolicy(summary.id)) requiredBaseIds.add(summary.id);
+      if (isKeptByPolicy(summary.id) || requiredBaseIds.has(summary.id)) base = { summary, replayBytes };
       const { reached: reachedRevision } =
         unusableIds.size === 0 ? plan : planReplay(summary, target, segments, unusableIds);
       if (reachedRevision < target) base = undefined;
     }
   }
-  return bases;
+  return requiredBaseIds;
 }
 
 /** Whether a snapshot holds a revision of the change log that etcd had compacted before the next snapshot. */
-function isLastWithLoggedRevision(
+function holdsRevisionCompactedInNext(
   summary: SnapshotSummary,
   next: SnapshotSummary | undefined,
   segments: readonly SegmentOutline[],
 ): boolean {
-  const span = getSnapshotSpan(summary);
-  const end = Math.min(span.to, next === undefined ? Infinity : getSnapshotSpan(next).after);
+  const span = getSnapshotRevisionSpan(summary);
+  const end = Math.min(span.to, next === undefined ? Infinity : getSnapshotRevisionSpan(next).after);
   return segments.some(({ after, to }) => Math.max(after, span.after) < Math.min(to, end));
 }

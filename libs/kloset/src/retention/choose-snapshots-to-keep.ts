@@ -84,20 +84,20 @@ export function chooseSnapshotsToKeep(
   const keepReasonsById = new Map<string, KeepReason[]>();
   const oldestFirst = candidates.toSorted((a, b) => +a.time - +b.time || (a.id < b.id ? -1 : 1));
   const batches = assignArrivalBatches(oldestFirst);
-  const classify = createPeriodClassifier(rules.timeZone);
+  const getPeriodKeys = createPeriodClassifier(rules.timeZone);
   const batchedCandidates = oldestFirst.map((each): BatchedCandidate => ({
     ...each,
     batch: batches.get(each.id)!,
-    slots: classify(each.time),
+    slots: getPeriodKeys(each.time),
   }));
-  const isClose = findSnapshotsCloserThanScheduled(oldestFirst.filter(arrivedOnTime), schedule);
+  const tooCloseIds = findSnapshotsCloserThanScheduled(oldestFirst.filter(wasStoredSoonAfterTaken), schedule);
   for (const [batch, members] of Map.groupBy(batchedCandidates, (each) => each.batch)) {
     const batchArrival = Math.max(...members.map(({ arrived }) => +arrived));
     const competitors =
       batch === ON_TIME_BATCH
         ? members
         : batchedCandidates.filter((each) => each.batch <= batch || +each.time > batchArrival);
-    applyRules(competitors, isClose, rules, (each, reason) => {
+    applyRules(competitors, tooCloseIds, rules, (each, reason) => {
       if (each.batch !== batch) return;
       const reasons = keepReasonsById.get(each.id) ?? [];
       if (!reasons.includes(reason)) reasons.push(reason);
@@ -123,7 +123,7 @@ function assignArrivalBatches(candidates: readonly Candidate[]): ReadonlyMap<str
   let batch = ON_TIME_BATCH + 1;
   let previousArrival: Date | undefined;
   for (const candidate of candidates.toSorted((a, b) => +a.arrived - +b.arrived)) {
-    if (arrivedOnTime(candidate)) {
+    if (wasStoredSoonAfterTaken(candidate)) {
       batches.set(candidate.id, ON_TIME_BATCH);
       continue;
     }
@@ -135,7 +135,7 @@ function assignArrivalBatches(candidates: readonly Candidate[]): ReadonlyMap<str
   return batches;
 }
 
-export function arrivedOnTime({ time, arrived }: Pick<Candidate, 'time' | 'arrived'>): boolean {
+export function wasStoredSoonAfterTaken({ time, arrived }: Pick<Candidate, 'time' | 'arrived'>): boolean {
   return +arrived - +time <= MAX_ARRIVAL_DELAY_MS;
 }
 
@@ -144,24 +144,24 @@ export function findSnapshotsCloserThanScheduled(
   oldestFirst: readonly Pick<Candidate, 'id' | 'time' | 'arrived'>[],
   { every, accepted }: BackupSchedule,
 ): ReadonlySet<string> {
-  const close = new Set<string>();
-  if (every === undefined) return close;
+  const tooCloseIds = new Set<string>();
+  if (every === undefined) return tooCloseIds;
   for (let index = 1; index < oldestFirst.length; index++) {
     const [earlierSnapshot, laterSnapshot] = [oldestFirst[index - 1]!, oldestFirst[index]!];
     if (accepted !== undefined && earlierSnapshot.arrived <= accepted && laterSnapshot.arrived <= accepted)
       continue;
     if (+laterSnapshot.time - +earlierSnapshot.time >= every * TOO_CLOSE_FRACTION) continue;
-    close.add(earlierSnapshot.id);
-    close.add(laterSnapshot.id);
+    tooCloseIds.add(earlierSnapshot.id);
+    tooCloseIds.add(laterSnapshot.id);
   }
-  return close;
+  return tooCloseIds;
 }
 
 type Keep = (each: BatchedCandidate, reason: KeepReason) => void;
 
 function applyRules(
   oldestFirst: readonly BatchedCandidate[],
-  isClose: ReadonlySet<string>,
+  tooCloseIds: ReadonlySet<string>,
   rules: RetentionRules,
   keep: Keep,
 ): void {
@@ -171,12 +171,12 @@ function applyRules(
     for (const candidate of oldestFirst) if (candidate.time > windowStart) keep(candidate, 'within');
   }
   const newestFirst = oldestFirst.toReversed();
-  const limits = { isClose, keep, oldest: oldestSnapshot };
+  const keepOptions = { isClose: tooCloseIds, keep, oldest: oldestSnapshot };
   keepBestOfGroups(
     newestFirst.map((each) => [each]),
     rules.last,
     'last',
-    limits,
+    keepOptions,
   );
   for (const period of PERIODS) {
     if ((rules[period] ?? 0) === 0) continue;
@@ -185,7 +185,7 @@ function applyRules(
       groups.map((group) => group.toSorted(compareByPrecedence)),
       rules[period],
       period,
-      limits,
+      keepOptions,
     );
   }
 }
@@ -208,7 +208,7 @@ function keepBestOfGroups(
   count = 0,
   reason: KeepReason,
   {
-    isClose,
+    isClose: tooCloseIds,
     keep,
     oldest,
   }: { readonly isClose: ReadonlySet<string>; readonly keep: Keep; readonly oldest: BatchedCandidate },
@@ -216,9 +216,12 @@ function keepBestOfGroups(
   let remainingCount = count === -1 ? Infinity : count;
   for (const group of groups) {
     if (remainingCount === 0) return;
-    const bestCandidate = group.find(({ id }) => !isClose.has(id));
+    const bestCandidate = group.find(({ id }) => !tooCloseIds.has(id));
     for (const candidate of group) {
-      if (isClose.has(candidate.id) && (bestCandidate === undefined || candidate.time > bestCandidate.time))
+      if (
+        tooCloseIds.has(candidate.id) &&
+        (bestCandidate === undefined || candidate.time > bestCandidate.time)
+      )
         keep(candidate, 'close-together');
     }
     // A group of only suspicious snapshots does not count, or an attacker could use up the limit.

@@ -1,6 +1,6 @@
 import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { EXTRA_BASE_LABELS, measureReplay } from '../change-log/replay-limit.ts';
+import { EXTRA_BASE_LABELS, estimateReplayCost } from '../change-log/replay-limit.ts';
 import { putSegment } from '../change-log/segment.ts';
 import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
@@ -73,7 +73,7 @@ describe('the replay limit in retention', () => {
     const [segment] = await readSegmentOutlines(cluster, new Date(1));
     const options = {
       rules: { last: 1 },
-      minReplayLimitBytes: segmentsWithinLimit * measureReplay([segment!]),
+      minReplayLimitBytes: segmentsWithinLimit * estimateReplayCost([segment!]),
     };
     expect(await listKept(options)).toEqual(expected.map((index) => ids[index]));
     await applyForgetPlan(await planForget(cluster, options), clock.now);

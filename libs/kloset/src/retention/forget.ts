@@ -1,7 +1,7 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
-import { isExtraBase } from '../change-log/replay-limit.ts';
+import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
 import { hasHostFiles } from '../snapshots/host-files.ts';
 import { putMarker, replaceMarker } from '../markers/markers.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
@@ -12,7 +12,7 @@ import { type SummarizedCandidate, findAnomaly, type RetentionAnomaly } from './
 import {
   type AcceptedHistory,
   compareByTime,
-  findAlwaysKept,
+  findAlwaysKeptSnapshots,
   readSnapshotHistory,
 } from './snapshot-history.ts';
 
@@ -44,7 +44,7 @@ export interface ForgetOptions {
   readonly wantedElsewhere?: ReadonlySet<string> | undefined;
   /** Only snapshots with these labels are considered. Default: all. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
-  /** Lets a simulation reach the replay limit with little data. See `findReplayLimit`. */
+  /** Lets a simulation reach the replay limit with little data. See `computeMaxReplayCost`. */
   readonly minReplayLimitBytes?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -102,19 +102,23 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
       return read(id);
     }),
   );
-  const history = { accepted: last?.arrived, every: options.every ?? last?.every ?? usual };
+  const schedule = { accepted: last?.arrived, every: options.every ?? last?.every ?? usual };
 
   const hasLabels = ({ summary }: SummarizedCandidate): boolean =>
     Object.entries(labels).every(([key, value]) => summary.labels[key] === value);
-  const ruleKeepReasons = applyRulesBesideExtraBases(presentSnapshots.filter(hasLabels), rules, history);
-  const keepReasonsById = await findAlwaysKept(cluster, presentSnapshots, listing.snapshots);
-  const subject = [...presentSnapshots, ...late].filter(hasLabels).sort(compareByTime);
+  const ruleKeepReasons = applyRulesWithExtraBaseFallback(
+    presentSnapshots.filter(hasLabels),
+    rules,
+    schedule,
+  );
+  const alwaysKeepReasons = await findAlwaysKeptSnapshots(cluster, presentSnapshots, listing.snapshots);
+  const consideredSnapshots = [...presentSnapshots, ...late].filter(hasLabels).sort(compareByTime);
   const reasonsById = new Map(
-    subject.map(({ id }): [string, KeepReason[]] => [
+    consideredSnapshots.map(({ id }): [string, KeepReason[]] => [
       id,
       [
         ...(late.some((each) => each.id === id) ? (['ended-keys'] as const) : []),
-        ...(keepReasonsById.get(id) ?? []),
+        ...(alwaysKeepReasons.get(id) ?? []),
         ...(pinned.has(id) ? (['pinned'] as const) : []),
         ...(wantedElsewhere?.has(id) === true ? (['not-copied'] as const) : []),
         ...(ruleKeepReasons.get(id) ?? []),
@@ -136,23 +140,23 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
     options,
   ))
     reasonsById.set(id, ['followed']);
-  const decisions = subject.map(({ id, summary }): ForgetDecision => ({
+  const decisions = consideredSnapshots.map(({ id, summary }): ForgetDecision => ({
     snapshot: summary,
     keep: isKept(id),
     reasons: reasonsById.get(id)!,
   }));
-  const anomaly = findAnomaly(presentSnapshots, history);
+  const anomaly = findAnomaly(presentSnapshots, schedule);
   const newestSnapshot = presentSnapshots.toSorted((a, b) => +a.arrived - +b.arrived).at(-1);
-  const isSlower =
+  const hasBackupIntervalGrown =
     last?.every !== undefined && usual !== undefined && usual > last.every * NEW_SCHEDULE_FACTOR;
   return {
     cluster,
     decisions,
     stopped: anomaly,
     unreadable,
-    history,
+    history: schedule,
     current: newestSnapshot && { upTo: newestSnapshot.id, arrived: newestSnapshot.arrived, every: usual },
-    shouldAcceptCurrent: last === undefined || isSlower,
+    shouldAcceptCurrent: last === undefined || hasBackupIntervalGrown,
   };
 }
 
@@ -160,23 +164,25 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
  * Applies the rules as if there were no extra base snapshots. The rules then also keep an extra base snapshot for each period that has no
  * other snapshot, so that a failing backup schedule leaves no hole.
  */
-function applyRulesBesideExtraBases(
+function applyRulesWithExtraBaseFallback(
   candidates: readonly SummarizedCandidate[],
   rules: RetentionRules,
   schedule: BackupSchedule,
 ): ReadonlyMap<string, KeepReason[]> {
-  const extras = new Set(candidates.filter(({ summary }) => isExtraBase(summary)).map(({ id }) => id));
+  const extraBaseIds = new Set(
+    candidates.filter(({ summary }) => isExtraBaseSnapshot(summary)).map(({ id }) => id),
+  );
   const keepReasonsById = chooseSnapshotsToKeep(
-    candidates.filter(({ id }) => !extras.has(id)),
+    candidates.filter(({ id }) => !extraBaseIds.has(id)),
     rules,
     schedule,
   );
-  if (extras.size === 0) return keepReasonsById;
+  if (extraBaseIds.size === 0) return keepReasonsById;
   const rankedCandidates = candidates.map((each) =>
-    extras.has(each.id) ? { ...each, worth: 0 as const } : each,
+    extraBaseIds.has(each.id) ? { ...each, worth: 0 as const } : each,
   );
   for (const [id, reasons] of chooseSnapshotsToKeep(rankedCandidates, rules))
-    if (extras.has(id)) keepReasonsById.set(id, reasons);
+    if (extraBaseIds.has(id)) keepReasonsById.set(id, reasons);
   return keepReasonsById;
 }
 

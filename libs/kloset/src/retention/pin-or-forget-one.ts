@@ -2,9 +2,9 @@
 import { KlosetStoreError } from '../errors.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { deleteMarker, putMarker, replaceMarker } from '../markers/markers.ts';
-import { type PruneWaitOptions, confirmSnapshotKept } from '../pending-deletion/concurrent-prune.ts';
+import { type PruneWaitOptions, requireSnapshotSurvivesPrune } from '../pending-deletion/concurrent-prune.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
-import { findAlwaysKept, readSnapshotHistory } from './snapshot-history.ts';
+import { findAlwaysKeptSnapshots, readSnapshotHistory } from './snapshot-history.ts';
 
 /**
  * Forgets one snapshot, regardless of the retention rules.
@@ -24,7 +24,7 @@ export async function requireForgettable(cluster: Cluster, snapshot: string): Pr
     readSnapshotHistory(cluster, listing, read),
   );
   const [keepReason] = [
-    ...((await findAlwaysKept(cluster, presentSnapshots, listing.snapshots)).get(snapshot) ?? []),
+    ...((await findAlwaysKeptSnapshots(cluster, presentSnapshots, listing.snapshots)).get(snapshot) ?? []),
     ...(pinned.has(snapshot) ? (['pinned'] as const) : []),
   ];
   if (keepReason !== undefined) {
@@ -54,7 +54,7 @@ export async function unforget(
   options?: PruneWaitOptions,
 ): Promise<void> {
   await deleteMarker(cluster, 'forgotten', snapshot);
-  await confirmSnapshotKept(cluster, snapshot, options);
+  await requireSnapshotSurvivesPrune(cluster, snapshot, options);
 }
 
 /**
@@ -71,7 +71,7 @@ export async function pinSnapshot(
 ): Promise<void> {
   const fields = until === undefined ? {} : { until: until.toISOString() };
   await replaceMarker(cluster, 'pinned', snapshot, fields, now);
-  await confirmSnapshotKept(cluster, snapshot, options);
+  await requireSnapshotSurvivesPrune(cluster, snapshot, options);
 }
 
 /** @throws StorageError */

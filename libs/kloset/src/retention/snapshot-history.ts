@@ -1,12 +1,12 @@
 /* Reads the snapshots of a cluster together with the markers that retention and prune must respect. */
 import { mapConcurrently } from '@etcd-kloset/timing';
-import { isExtraBase } from '../change-log/replay-limit.ts';
+import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
 import { isObjectError } from '../errors.ts';
 import { isBackdatedId } from '../format/object-names.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
-import { detectLateArrival } from '../keys/late-writes-with-retired-keys.ts';
+import { classifyRetiredKeyWrite } from '../keys/late-writes-with-retired-keys.ts';
 import { chooseLatestSnapshot } from '../snapshots/latest.ts';
-import { isPinned, type Marker, readMarkers } from '../markers/markers.ts';
+import { isPinned, type Marker, readValidMarkers } from '../markers/markers.ts';
 import { readIncompleteIds } from '../snapshots/snapshots.ts';
 import { type ReadSummary } from '../snapshots/summary-cache.ts';
 import { type KeepReason, rankCompleteSnapshot } from './choose-snapshots-to-keep.ts';
@@ -61,16 +61,17 @@ export async function readSnapshotHistory(
 ): Promise<History> {
   const [forgottenMarkers, pinMarkers, acceptedMarkers] = (await Promise.all(
     (['forgotten', 'pinned', 'accepted'] as const).map((kind) =>
-      readMarkers(cluster, kind, markers[kind], kind === 'forgotten' ? onRefused : undefined),
+      readValidMarkers(cluster, kind, markers[kind], kind === 'forgotten' ? onRefused : undefined),
     ),
   )) as [Map<string, Marker>, Map<string, Marker>, Map<string, Marker>];
   const incompleteIds = await readIncompleteIds(cluster, markers);
   const unreadableIds: string[] = [];
-  const lateIds = new Set<string>();
-  const readOne = async (id: string): Promise<SummarizedCandidate[]> => {
+  const retiredKeySnapshotIds = new Set<string>();
+  const readRetentionCandidate = async (id: string): Promise<SummarizedCandidate[]> => {
     try {
       const { summary, epoch } = await read(id);
-      if (detectLateArrival(cluster.ring, epoch, id, arrivals.get(id)) === 'after') lateIds.add(id);
+      if (classifyRetiredKeyWrite(cluster.ring, epoch, id, arrivals.get(id)) === 'after')
+        retiredKeySnapshotIds.add(id);
       const retentionRank = incompleteIds.has(id) || isBackdatedId(id) ? 0 : rankCompleteSnapshot(summary);
       return [
         { id, time: new Date(summary.time), arrived: arrivals.get(id)!, worth: retentionRank, summary },
@@ -81,14 +82,14 @@ export async function readSnapshotHistory(
       return [];
     }
   };
-  const datedSnapshots = (await mapConcurrently(snapshots, READ_CONCURRENCY, readOne))
+  const datedSnapshots = (await mapConcurrently(snapshots, READ_CONCURRENCY, readRetentionCandidate))
     .flat()
     .sort(compareByTime);
   const unforgottenSnapshots = datedSnapshots.filter(({ id }) => !forgottenMarkers.has(id));
-  const presentSnapshots = unforgottenSnapshots.filter(({ id }) => !lateIds.has(id));
+  const presentSnapshots = unforgottenSnapshots.filter(({ id }) => !retiredKeySnapshotIds.has(id));
   return {
     present: presentSnapshots,
-    late: unforgottenSnapshots.filter(({ id }) => lateIds.has(id)),
+    late: unforgottenSnapshots.filter(({ id }) => retiredKeySnapshotIds.has(id)),
     forgotten: datedSnapshots.filter(({ id }) => forgottenMarkers.has(id)),
     forgottenIds: new Set(forgottenMarkers.keys()),
     unreadable: unreadableIds,
@@ -106,7 +107,7 @@ export async function readSnapshotHistory(
  * @param present oldest first
  * @param all the ids of all records, including unreadable ones
  */
-export async function findAlwaysKept(
+export async function findAlwaysKeptSnapshots(
   { store }: Pick<Cluster, 'store'>,
   present: readonly SummarizedCandidate[],
   all: readonly string[],
@@ -136,7 +137,7 @@ export async function findAlwaysKept(
   // Also keep the newest verified snapshot that is not an extra base snapshot, because `status` uses it to check the
   // backup schedule.
   addKeepReason(
-    present.findLast(({ worth, summary }) => worth === 2 && !isExtraBase(summary))?.id,
+    present.findLast(({ worth, summary }) => worth === 2 && !isExtraBaseSnapshot(summary))?.id,
     'newest-proven',
   );
   return keepReasonsById;

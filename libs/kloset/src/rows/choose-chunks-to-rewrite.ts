@@ -38,10 +38,10 @@ export function chooseChunksToRewrite(
   isYoung: (digest: string) => boolean = () => false,
 ): boolean[] {
   const usedChunks = chunkUses.map((chunkUse, i) => ({ use: chunkUse, i })).filter(({ use }) => use.rows > 0);
-  const rewrite = chunkUses.map(() => false);
+  const shouldRewrite = chunkUses.map(() => false);
   const matureChunks = usedChunks.filter(({ use }) => !isYoung(use.chunk.digest));
   for (const { use, i } of matureChunks) {
-    if (use.bytes < use.chunk.plainBytes * policy.minChunkLive) rewrite[i] = true;
+    if (use.bytes < use.chunk.plainBytes * policy.minChunkLive) shouldRewrite[i] = true;
   }
 
   // Young chunks are left out of the totals, because rewriting other chunks cannot remove their dead rows.
@@ -49,37 +49,39 @@ export function chooseChunksToRewrite(
   let totalBytes = newBytes;
   for (const { use, i } of matureChunks) {
     liveBytes += use.bytes;
-    totalBytes += rewrite[i] ? use.bytes : use.chunk.plainBytes;
+    totalBytes += shouldRewrite[i] ? use.bytes : use.chunk.plainBytes;
   }
   const deadestFirst = matureChunks
-    .filter(({ i }) => !rewrite[i])
+    .filter(({ i }) => !shouldRewrite[i])
     .sort((a, b) => a.use.bytes / a.use.chunk.plainBytes - b.use.bytes / b.use.chunk.plainBytes);
   for (const { use, i } of deadestFirst) {
     if (liveBytes >= totalBytes * policy.minTotalLive) break;
-    rewrite[i] = true;
+    shouldRewrite[i] = true;
     totalBytes -= use.chunk.plainBytes - use.bytes;
   }
 
-  const markSmallChunksForMerge = (among: typeof usedChunks, fan?: number): void => {
+  const markSmallChunksForMerge = (candidateChunks: typeof usedChunks, minItemsToMerge?: number): void => {
     // A chunk with many short rows counts as full. Rewriting it would produce the same chunk every time.
-    const smallChunks = among.filter(({ use, i }) => !rewrite[i] && use.rows < policy.chunkRows / 2);
+    const smallChunks = candidateChunks.filter(
+      ({ use, i }) => !shouldRewrite[i] && use.rows < policy.chunkRows / 2,
+    );
     const sizes = smallChunks.map(({ use }) => use.bytes);
-    for (const index of chooseIndexesForSizeTieredMerge(sizes, policy.chunkBytes / 2, fan))
-      rewrite[smallChunks[index]!.i] = true;
+    for (const index of chooseIndexesForSizeTieredMerge(sizes, policy.chunkBytes / 2, minItemsToMerge))
+      shouldRewrite[smallChunks[index]!.i] = true;
   };
   markSmallChunksForMerge(matureChunks);
   markSmallChunksForMerge(
     usedChunks.filter(({ use }) => isYoung(use.chunk.digest)),
     YOUNG_MERGE_THRESHOLD,
   );
-  return rewrite;
+  return shouldRewrite;
 }
 
 /**
  * Size-tiered merging: chooses which small items to merge.
  *
  * Items are grouped into tiers by size, each tier four times larger than the previous one. A tier with at
- * least `fan` items is merged as a whole. The result lands in a higher tier, so each byte is rewritten once
+ * least `minItemsToMerge` items is merged as a whole. The result lands in a higher tier, so each byte is rewritten once
  * per tier and the number of items stays logarithmic.
  *
  * @param sizes the item sizes. Items of at least `fullSize` bytes are never merged
@@ -88,7 +90,7 @@ export function chooseChunksToRewrite(
 export function chooseIndexesForSizeTieredMerge(
   sizes: readonly number[],
   fullSize: number,
-  fan = 8,
+  minItemsToMerge = 8,
 ): number[] {
   const tiers = new Map<number, number[]>();
   sizes.forEach((size, i) => {
@@ -99,7 +101,7 @@ export function chooseIndexesForSizeTieredMerge(
     else members.push(i);
   });
   return [...tiers.values()]
-    .filter((members) => members.length >= fan)
+    .filter((members) => members.length >= minItemsToMerge)
     .flat()
     .sort((a, b) => a - b);
 }

@@ -49,7 +49,7 @@ export async function* iterateLiveRows(
       compareRevisions(a.chunk.firstMain, a.chunk.firstSub, b.chunk.firstMain, b.chunk.firstSub),
     )
     .reverse();
-  const tables = createSectionLoader(chunks, loadTable);
+  const sectionLoader = createSectionLoader(chunks, loadTable);
   const block = {
     ...newRowColumns(BLOCK_ROWS),
     chunk: new Uint32Array(BLOCK_ROWS),
@@ -67,7 +67,7 @@ export async function* iterateLiveRows(
       pendingChunks.pop();
       const cursor = {
         chunk: nextChunk.i,
-        rows: await tables.open(nextChunk.chunk),
+        rows: await sectionLoader.open(nextChunk.chunk),
         live: nextChunk.chunk.live,
         at: -1,
       };
@@ -76,11 +76,11 @@ export async function* iterateLiveRows(
       continue;
     }
     firstCursor = firstCursor!;
-    const rival = activeCursors.peekSecondMin();
-    if (rival !== undefined && !cursorPrecedes(firstCursor, rival))
+    const secondCursor = activeCursors.peekSecondMin();
+    if (secondCursor !== undefined && !cursorPrecedes(firstCursor, secondCursor))
       throw duplicateRowError(firstCursor, chunks[firstCursor.chunk]!);
     while (firstCursor.at < firstCursor.rows.count) {
-      if (rival !== undefined && !cursorPrecedes(firstCursor, rival)) break;
+      if (secondCursor !== undefined && !cursorPrecedes(firstCursor, secondCursor)) break;
       if (nextChunk !== undefined && !isBeforeChunk(firstCursor, nextChunk.chunk)) break;
       copyRow(firstCursor, block);
       advanceToLiveRow(firstCursor);
@@ -97,8 +97,9 @@ export async function* iterateLiveRows(
 
 /** Decodes sections on demand, and releases a table once its last chunk has been opened. */
 function createSectionLoader(chunks: readonly RowChunk[], loadTable: LoadTable) {
-  const users = new Map<string, number>();
-  for (const { table } of chunks) users.set(table, (users.get(table) ?? 0) + 1);
+  const unopenedChunksByTable = new Map<string, number>();
+  for (const { table } of chunks)
+    unopenedChunksByTable.set(table, (unopenedChunksByTable.get(table) ?? 0) + 1);
   const loadedTables = new Map<string, readonly TableSection[]>();
   return {
     async open(chunk: RowChunk): Promise<RowColumns> {
@@ -112,9 +113,9 @@ function createSectionLoader(chunks: readonly RowChunk[], loadTable: LoadTable) 
 
   async function loadColumns(chunk: RowChunk): Promise<RowColumns> {
     const sections = loadedTables.get(chunk.table) ?? (await loadTable(chunk.table));
-    const remainingUsers = users.get(chunk.table)! - 1;
-    users.set(chunk.table, remainingUsers);
-    if (remainingUsers > 0) loadedTables.set(chunk.table, sections);
+    const unopenedChunkCount = unopenedChunksByTable.get(chunk.table)! - 1;
+    unopenedChunksByTable.set(chunk.table, unopenedChunkCount);
+    if (unopenedChunkCount > 0) loadedTables.set(chunk.table, sections);
     else loadedTables.delete(chunk.table);
     const section = sections[chunk.section];
     if (section === undefined || !sectionMatchesChunk(section, chunk)) {

@@ -60,8 +60,8 @@ export async function* matchRowsAgainstParent(
     }
     for (let i = 0; i < batch.count; i++) {
       const mainRevision = f64[i * ROW_F64 + MAIN]!;
-      const row = i * ROW_U32;
-      const subRevision = u32[row + SUB]!;
+      const rowOffset = i * ROW_U32;
+      const subRevision = u32[rowOffset + SUB]!;
       while (block !== undefined) {
         if (indexInBlock === block.count) await readNextBlock();
         else if (
@@ -71,12 +71,12 @@ export async function* matchRowsAgainstParent(
           indexInBlock++;
         else break;
       }
-      const isKnown =
+      const isInParent =
         block?.main[indexInBlock] === mainRevision &&
         block.sub[indexInBlock] === subRevision &&
-        isSameRow(u32, row, block, hashes, indexInBlock);
-      chunk[i] = isKnown ? block!.chunk[indexInBlock]! : -1;
-      index[i] = isKnown ? block!.index[indexInBlock]! : 0;
+        isSameRow(u32, rowOffset, block, hashes, indexInBlock);
+      chunk[i] = isInParent ? block!.chunk[indexInBlock]! : -1;
+      index[i] = isInParent ? block!.index[indexInBlock]! : 0;
     }
     yield { batch, chunk, index };
   }
@@ -85,20 +85,20 @@ export async function* matchRowsAgainstParent(
 
 function isSameRow(
   u32: Uint32Array,
-  row: number,
+  rowOffset: number,
   block: StoredRows,
   hashes: Uint32Array,
   at: number,
 ): boolean {
-  const hash = at * 4;
+  const hashOffset = at * 4;
   return (
-    block.length[at] === u32[row + LENGTH] &&
-    block.crc[at] === u32[row + CRC] &&
-    block.tombstone[at] === (u32[row + FLAGS]! & FLAG_TOMBSTONE) &&
-    hashes[hash] === u32[row + HASH] &&
-    hashes[hash + 1] === u32[row + HASH + 1] &&
-    hashes[hash + 2] === u32[row + HASH + 2] &&
-    hashes[hash + 3] === u32[row + HASH + 3]
+    block.length[at] === u32[rowOffset + LENGTH] &&
+    block.crc[at] === u32[rowOffset + CRC] &&
+    block.tombstone[at] === (u32[rowOffset + FLAGS]! & FLAG_TOMBSTONE) &&
+    hashes[hashOffset] === u32[rowOffset + HASH] &&
+    hashes[hashOffset + 1] === u32[rowOffset + HASH + 1] &&
+    hashes[hashOffset + 2] === u32[rowOffset + HASH + 2] &&
+    hashes[hashOffset + 3] === u32[rowOffset + HASH + 3]
   );
 }
 

@@ -53,18 +53,18 @@ export function* iterateRowsByKey(
 ): Generator<KeyRow> {
   const start = Buffer.from(from, 'latin1');
   const end = to === undefined ? undefined : Buffer.from(to, 'latin1');
-  const runs = new LoserTree(
+  const loserTree = new LoserTree(
     chunks
       .map((chunk, at) => new Cursor(chunk, at, onRaw))
       .filter((cursor) => cursor.next() !== ENDED && cursor.skipTo(start)),
   );
-  let lastSize = ENDED;
-  for (let run = runs.smallestRun; run !== undefined; run = runs.smallestRun) {
-    run.isNewKey = run.keySize !== lastSize || runs.sharedPrefixLength !== lastSize;
+  let previousKeySize = ENDED;
+  for (let run = loserTree.smallestRun; run !== undefined; run = loserTree.smallestRun) {
+    run.isNewKey = run.keySize !== previousKeySize || loserTree.sharedPrefixLength !== previousKeySize;
     if (run.isNewKey && end !== undefined && !isKeyBefore(run, end)) return;
-    lastSize = run.keySize;
+    previousKeySize = run.keySize;
     yield run;
-    runs.replayAfterAdvance(run.next());
+    loserTree.replayAfterAdvance(run.next());
   }
 }
 
@@ -148,7 +148,7 @@ class Cursor implements KeyRow, KeyRun {
     let commonLength = this.keySize;
     while (walk.next()) {
       this.at++;
-      if (walk.isNewKey) commonLength = Math.min(commonLength, this.#expandKey());
+      if (walk.isNewKey) commonLength = Math.min(commonLength, this.#decodePrefixCompressedKey());
       if (this.#live !== undefined && !isLive(this.#live, this.#ranks![this.at]!)) continue;
       if (walk.flags & ROW_RAW) {
         if (walk.valueEnd > walk.valueStart) this.#onRaw?.();
@@ -167,7 +167,7 @@ class Cursor implements KeyRow, KeyRun {
     return true;
   }
 
-  #expandKey(): number {
+  #decodePrefixCompressedKey(): number {
     const walk = this.#walk;
     const [previousSize, size] = [this.keySize, walk.shared + walk.restSize];
     if (size > this.keyBytes.length) {
@@ -231,7 +231,7 @@ class LoserTree<Run extends KeyRun> {
     this.#runs = runs;
     this.#commonLengths = new Int32Array(runs.length);
     this.#places = new Int32Array(Math.max(1, runs.length));
-    this.#places[0] = this.#playMatch(1);
+    this.#places[0] = this.#buildSubtreeAndGetWinner(1);
   }
 
   /** Undefined when all runs are exhausted. */
@@ -255,31 +255,34 @@ class LoserTree<Run extends KeyRun> {
     commonLengths[winner] = commonLength;
     for (let match = (commonLengths.length + winner) >>> 1; match > 0; match >>>= 1) {
       const opponent = places[match]!;
-      if (this.#isFirst(winner, opponent)) continue;
+      if (this.#runPrecedes(winner, opponent)) continue;
       places[match] = winner;
       winner = opponent;
     }
     places[0] = winner;
   }
 
-  #playMatch(match: number): number {
+  #buildSubtreeAndGetWinner(match: number): number {
     const count = this.#runs.length;
     if (match >= count) return match - count;
-    const [leftWinner, rightWinner] = [this.#playMatch(2 * match), this.#playMatch(2 * match + 1)];
-    const isFirst = this.#isFirst(leftWinner, rightWinner);
+    const [leftWinner, rightWinner] = [
+      this.#buildSubtreeAndGetWinner(2 * match),
+      this.#buildSubtreeAndGetWinner(2 * match + 1),
+    ];
+    const isFirst = this.#runPrecedes(leftWinner, rightWinner);
     this.#places[match] = isFirst ? rightWinner : leftWinner;
     return isFirst ? leftWinner : rightWinner;
   }
 
-  #isFirst(a: number, b: number): boolean {
+  #runPrecedes(a: number, b: number): boolean {
     const commonLengths = this.#commonLengths;
     const [commonLengthA, commonLengthB] = [commonLengths[a]!, commonLengths[b]!];
     return commonLengthA === commonLengthB
-      ? commonLengthA === ENDED || this.#compare(a, b, commonLengthA)
+      ? commonLengthA === ENDED || this.#precedesByKeyAndRevision(a, b, commonLengthA)
       : commonLengthA > commonLengthB;
   }
 
-  #compare(a: number, b: number, from: number): boolean {
+  #precedesByKeyAndRevision(a: number, b: number, from: number): boolean {
     const [leftRun, rightRun] = [this.#runs[a]!, this.#runs[b]!];
     const { keyBytes: leftKey, keySize: leftSize } = leftRun;
     const { keyBytes: rightKey, keySize: rightSize } = rightRun;

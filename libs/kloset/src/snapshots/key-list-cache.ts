@@ -20,15 +20,15 @@ const MAX_BYTES = 256 * 1024 * 1024;
 /**
  * Returns the cached key list of a snapshot, or undefined if there is none.
  *
- * @param content identifies what the list was built from. A list cached with a different value is ignored
+ * @param sourceFingerprint identifies what the list was built from. A list cached with a different value is ignored
  * @throws KlosetStoreError `key.needs-owner`
  */
-export async function readKeyList(
+export async function readCachedKeyList(
   cluster: Cluster,
   snapshot: string,
-  content: string,
+  sourceFingerprint: string,
 ): Promise<Uint8Array | undefined> {
-  const encryption = buildEncryptionParams(cluster, content);
+  const encryption = buildEncryptionParams(cluster, sourceFingerprint);
   const ciphertext = await cluster.store.cache?.get(keyListCacheName(cluster.id, snapshot), MAX_BYTES);
   if (ciphertext === undefined) return undefined;
   try {
@@ -38,16 +38,16 @@ export async function readKeyList(
   }
 }
 
-/** @param content see {@link readKeyList} */
+/** @param sourceFingerprint see {@link readCachedKeyList} */
 export async function cacheKeyList(
   cluster: Cluster,
   snapshot: string,
-  content: string,
+  sourceFingerprint: string,
   list: Uint8Array,
 ): Promise<void> {
   await cluster.store.cache?.put(
     keyListCacheName(cluster.id, snapshot),
-    encryptMetadata(buildEncryptionParams(cluster, content), list),
+    encryptMetadata(buildEncryptionParams(cluster, sourceFingerprint), list),
   );
 }
 
@@ -68,7 +68,7 @@ const USUAL_ROW_BYTES = 40;
  *
  * @throws the errors of `readChunk` and `openChunk`
  */
-export async function readKeySection(
+export async function readChunkIndexSection(
   cluster: Cluster,
   chunk: Pick<RowChunk, 'digest' | 'objectSize' | 'rows'>,
   signal?: AbortSignal,

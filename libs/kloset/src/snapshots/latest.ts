@@ -82,15 +82,15 @@ async function findLatestByTime(
   const lastId = ids.at(-1);
   if (lastId === undefined) return undefined;
   const firstInFuture = await findFirstFutureIndex(ids, now);
-  if (firstInFuture === ids.length) return chooseLatestPastDatedSnapshot(ids, readDated);
+  if (firstInFuture === ids.length) return chooseNewerOfLastTwoSnapshots(ids, readDated);
 
   const pastIds = ids.slice(0, firstInFuture);
   const lastPastId = pastIds.at(-1);
-  const isLater =
+  const isPastSnapshotNewer =
     lastPastId !== undefined &&
     (await wasTakenAfterFutureDatedSnapshots(pastIds, ids.slice(firstInFuture), readDated));
   const clockWarning = `snapshot ${lastId} is dated in the future, so a clock was wrong`;
-  return isLater
+  return isPastSnapshotNewer
     ? { id: lastPastId, doubt: `${clockWarning}: the latest snapshot is ${lastPastId}, which came after it` }
     : { id: lastId, doubt: `${clockWarning}: it is still the latest snapshot` };
 }
@@ -109,7 +109,7 @@ async function findFirstFutureIndex(ids: readonly string[], now: () => Promise<D
  * Chooses the latest snapshot when no timestamp is in the future. The last id may still come from a clock that ran
  * ahead, so it is compared with the snapshot before it.
  */
-async function chooseLatestPastDatedSnapshot(
+async function chooseNewerOfLastTwoSnapshots(
   ids: readonly string[],
   readDated: LatestInput['read'],
 ): Promise<Latest> {
@@ -135,7 +135,7 @@ async function chooseLatestPastDatedSnapshot(
       doubt: `${id} has a later time, but was taken first: the latest snapshot is ${previousId}`,
     };
   }
-  if (previousSnapshot !== undefined && areUncomparedBackups(previousSnapshot, newestSnapshot)) {
+  if (previousSnapshot !== undefined && wereAllTakenAsFirstBackup(previousSnapshot, newestSnapshot)) {
     const overlapReason = `the first two backups overlapped, so ${id} was not compared with ${previousId}`;
     if (!isSameEtcdCluster(previousSnapshot, newestSnapshot))
       return { id, doubt: `${overlapReason}, which may be from another cluster` };
@@ -147,16 +147,16 @@ async function chooseLatestPastDatedSnapshot(
   }
   // A missing parent is no evidence, because snapshots can be copied individually.
   if (newestSnapshot.parent === undefined || !ids.includes(newestSnapshot.parent)) return { id };
-  const isBehind =
+  const hasLowerRevisionThanPrevious =
     previousSnapshot !== undefined &&
     isSameEtcdCluster(previousSnapshot, newestSnapshot) &&
     (previousSnapshot.etcd.timeline ?? Infinity) >= (newestSnapshot.etcd.timeline ?? 0) &&
     previousSnapshot.revision > newestSnapshot.revision;
-  if (!isBehind) return { id };
-  const uncertainty =
+  if (!hasLowerRevisionThanPrevious) return { id };
+  const clockWarning =
     `${id} has a later time but an earlier revision, so a clock was probably wrong: ` +
     `the latest snapshot is ${previousId}`;
-  return { id: previousId, doubt: uncertainty };
+  return { id: previousId, doubt: clockWarning };
 }
 
 /** Whether a snapshot with a past timestamp was taken from the cluster after the future-dated ones. */
@@ -188,7 +188,7 @@ async function wasTakenAfterFutureDatedSnapshots(
 }
 
 /** Whether each of two backups found the store empty, and so began the first timeline. */
-function areUncomparedBackups(...backups: readonly DatedSnapshot[]): boolean {
+function wereAllTakenAsFirstBackup(...backups: readonly DatedSnapshot[]): boolean {
   return backups.every(
     ({ parent, etcd }) => parent === undefined && etcd.timeline === 1 && etcd.linkedRevision === 0,
   );
@@ -212,11 +212,11 @@ export function sortByCreation<S extends Pick<SnapshotSummary, 'id' | 'revision'
   const [firstMisdated] = misdatedSnapshots;
   if (firstMisdated === undefined) return snapshots;
   const earlierSnapshots = snapshots.slice(0, -misdatedSnapshots.length);
-  const parent = earlierSnapshots.findIndex(({ id }) => id === firstMisdated.parent);
+  const parentIndex = earlierSnapshots.findIndex(({ id }) => id === firstMisdated.parent);
   const precedingIndex =
-    parent === -1
+    parentIndex === -1
       ? earlierSnapshots.findLastIndex(({ revision }) => revision <= firstMisdated.revision)
-      : parent;
+      : parentIndex;
   // The latest snapshot stays last, whatever its revision.
   const insertionIndex = Math.min(precedingIndex + 1, earlierSnapshots.length - 1);
   return [

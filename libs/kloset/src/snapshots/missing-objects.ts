@@ -1,8 +1,11 @@
-import { type Cluster, type ClusterListing, readPlainRecord } from '../cluster/cluster-folder.ts';
+import { type Cluster, type ClusterListing, readRecordWithoutDecrypting } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { chunkName, markerName, parseObjectName, tableName } from '../format/object-names.ts';
-import { resolveSnapshot } from './snapshots.ts';
-import { applyReplacementsToNeeds, readReplacements } from '../damage/replaced-object-markers.ts';
+import { readSnapshotWithRepairs } from './snapshots.ts';
+import {
+  applyReplacementsToNeededObjects,
+  readActiveReplacements,
+} from '../damage/replaced-object-markers.ts';
 
 type ObjectSizes = Pick<ClusterListing, 'markers' | 'chunks' | 'tables'>;
 
@@ -23,11 +26,14 @@ export async function listMissingObjects(
   const { markers } = listing;
   if (
     markers.incomplete.includes(id) &&
-    (await resolveSnapshot({ cluster, id, markers }, true)).loss !== undefined
+    (await readSnapshotWithRepairs({ cluster, id, markers }, true)).loss !== undefined
   )
     return [markerName(cluster.id, 'incomplete', id)];
-  const { needs } = await readPlainRecord(cluster, id);
-  return applyReplacementsToNeeds(needs, await readReplacements(cluster, markers.replaced, { needs }))
+  const { needs } = await readRecordWithoutDecrypting(cluster, id);
+  return applyReplacementsToNeededObjects(
+    needs,
+    await readActiveReplacements(cluster, markers.replaced, { needs }),
+  )
     .needs.filter(
       ({ kind, digest, size }) =>
         listing[kind === 'chunk' ? 'chunks' : 'tables'].get(digest) !== size || corrupt.has(digest),
@@ -36,7 +42,7 @@ export async function listMissingObjects(
 }
 
 /** Whether a restore can do without these objects, because it reads the older version of one that was overwritten or deleted. */
-export async function hasOlderVersions({ store }: Cluster, names: readonly string[]): Promise<boolean> {
+export async function allHaveOlderVersions({ store }: Cluster, names: readonly string[]): Promise<boolean> {
   for (const name of names) {
     const versions = parseObjectName(name).kind === 'incomplete' ? undefined : store.storage.versions;
     const olderVersions = versions && (await ignoreObjectError(versions.list(name)));
@@ -58,5 +64,5 @@ export async function isSnapshotDamaged(
   id: string,
 ): Promise<boolean> {
   const missingObjects = await ignoreObjectError(listMissingObjects(cluster, listing, id, corrupt));
-  return missingObjects === undefined || !(await hasOlderVersions(cluster, missingObjects));
+  return missingObjects === undefined || !(await allHaveOlderVersions(cluster, missingObjects));
 }

@@ -1,7 +1,7 @@
 import { countingStorage, StorageError } from '@etcd-kloset/storage';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { newBackdatedId, newTimestampedId, snapshotName } from '../format/object-names.ts';
+import { newBackdatedId, newTimestampedId, snapshotRecordName } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
@@ -36,7 +36,7 @@ async function putSummary(
     { tables: [], rowChunks: [], bucketChunks: [] },
     [],
   );
-  await test.storage.put(snapshotName(cluster, summary.id), parts);
+  await test.storage.put(snapshotRecordName(cluster, summary.id), parts);
 }
 const find = async (reference: string, cluster?: string): Promise<string> =>
   (await findSnapshot(test.store, test.ring, reference, cluster)).id;
@@ -110,7 +110,8 @@ describe('finding a snapshot', () => {
     const counting = countingStorage({
       ...storage,
       async *list(prefix, options) {
-        for (const id of others) yield { name: snapshotName(cluster, id), size: 1, modified: new Date() };
+        for (const id of others)
+          yield { name: snapshotRecordName(cluster, id), size: 1, modified: new Date() };
         yield* storage.list(prefix, options);
       },
     });
@@ -130,7 +131,7 @@ describe('finding a snapshot', () => {
 
   it('returns an unreadable snapshot instead of silently using an older one', async () => {
     await put('prod', A, B);
-    await damageObject(test.folder, snapshotName(test.ring.clusterIdOf('prod'), B), (bytes) =>
+    await damageObject(test.folder, snapshotRecordName(test.ring.clusterIdOf('prod'), B), (bytes) =>
       flipBit(bytes, 60),
     );
     expect(await find('latest')).toBe(B);
@@ -148,12 +149,12 @@ describe('listing snapshots', () => {
     expect(list.unreadable).toEqual([]);
 
     const prod = test.ring.clusterIdOf('prod');
-    await damageObject(test.folder, snapshotName(prod, B), (bytes) => flipBit(bytes, 60));
+    await damageObject(test.folder, snapshotRecordName(prod, B), (bytes) => flipBit(bytes, 60));
     // This simulates a record that was renamed or copied from another snapshot.
-    await damageObject(test.folder, snapshotName(prod, D), () => undefined);
+    await damageObject(test.folder, snapshotRecordName(prod, D), () => undefined);
     await test.storage.put(
-      snapshotName(prod, D),
-      await test.storage.get(snapshotName(test.ring.clusterIdOf('test'), A)),
+      snapshotRecordName(prod, D),
+      await test.storage.get(snapshotRecordName(test.ring.clusterIdOf('test'), A)),
     );
     const damaged = await listSnapshots(all);
     expect(damaged.snapshots.map(({ summary }) => summary.id)).toEqual([A, C]);

@@ -17,23 +17,23 @@ import {
 import { resolveClusterName, listClusters, listAccessibleClusterIds } from '../cluster/cluster-config.ts';
 import {
   arrivedAfterEpochEnd,
-  detectLateArrival,
+  classifyRetiredKeyWrite,
   type LateArrival,
-  dropLateSnapshots,
+  excludeRetiredKeySnapshots,
 } from '../keys/late-writes-with-retired-keys.ts';
 import { type Latest, chooseLatestSnapshot } from './latest.ts';
 import {
   type Loss,
-  parseLoss,
+  parseIncompleteMarker,
   describeLoss,
   measureLoss,
-  readLoss,
+  readIncompleteMarker,
   withoutChunks,
 } from '../damage/snapshot-losses.ts';
-import { isPinned, readMarkers } from '../markers/markers.ts';
+import { isPinned, readValidMarkers } from '../markers/markers.ts';
 import {
   applyReplacementsToMap,
-  readReplacements,
+  readActiveReplacements,
   findStillLostChunks,
 } from '../damage/replaced-object-markers.ts';
 import { withSummaryCache } from './summary-cache.ts';
@@ -90,13 +90,13 @@ export async function listSnapshots(
     const listing = knownListing ?? (await listClusterObjects(cluster));
     const forgottenIds = await readForgottenIds(cluster, listing);
     const ids = listing.snapshots.filter((id) => forgottenIds.has(id) === (selection === 'forgotten'));
-    const pinMarkers = await readMarkers(cluster, 'pinned', listing.markers.pinned);
+    const pinMarkers = await readValidMarkers(cluster, 'pinned', listing.markers.pinned);
     const incompleteIds = await readIncompleteIds(cluster, listing.markers);
     await withSummaryCache(cluster, listing, (loadSummary) =>
       forEachConcurrently(ids, { atOnce: READ_CONCURRENCY }, async (id) => {
         try {
           const { summary, epoch } = await loadSummary(id);
-          const lateArrival = detectLateArrival(cluster.ring, epoch, id, listing.arrivals.get(id));
+          const lateArrival = classifyRetiredKeyWrite(cluster.ring, epoch, id, listing.arrivals.get(id));
           const marker = pinMarkers.get(id);
           snapshots.push({
             cluster,
@@ -126,7 +126,7 @@ export async function readForgottenIds(
   const forgottenIds = markers.forgotten.filter((id) => listedIds.has(id));
   return forgottenIds.length === 0
     ? new Set()
-    : new Set((await readMarkers(cluster, 'forgotten', forgottenIds)).keys());
+    : new Set((await readValidMarkers(cluster, 'forgotten', forgottenIds)).keys());
 }
 
 /** The latest snapshot of a cluster. `content` is set if its record was read during the search. */
@@ -157,22 +157,23 @@ export async function findLatestSnapshot(
   const checkLateArrival = async (id: string): Promise<LateArrival | undefined> => {
     const arrivedAt = arrivals.get(id);
     // A record that was written before any epoch ended cannot be late, so it is not read here.
-    const isSuspect = arrivedAt !== undefined && arrivedAfterEpochEnd(ring, ring.epochs[0]!.epoch, arrivedAt);
-    const content = isSuspect ? await loadContent(id) : undefined;
-    return content && detectLateArrival(ring, content.record.epoch, id, arrivedAt);
+    const mayUseRetiredKey =
+      arrivedAt !== undefined && arrivedAfterEpochEnd(ring, ring.epochs[0]!.epoch, arrivedAt);
+    const content = mayUseRetiredKey ? await loadContent(id) : undefined;
+    return content && classifyRetiredKeyWrite(ring, content.record.epoch, id, arrivedAt);
   };
-  const timelySnapshots = await dropLateSnapshots(ids, checkLateArrival);
+  const eligibleSnapshots = await excludeRetiredKeySnapshots(ids, checkLateArrival);
   const latestSnapshot = await chooseLatestSnapshot({
-    ids: timelySnapshots.ids,
+    ids: eligibleSnapshots.ids,
     read: async (id) =>
-      timelySnapshots.counts(await checkLateArrival(id)) ? (await loadContent(id))?.summary : undefined,
+      eligibleSnapshots.counts(await checkLateArrival(id)) ? (await loadContent(id))?.summary : undefined,
     // Some backends need write permission to read their clock, so fall back to the local clock.
     now: () => cluster.store.storage.now().catch(() => new Date()),
   });
   return (
     latestSnapshot && {
       ...latestSnapshot,
-      doubt: latestSnapshot.doubt ?? timelySnapshots.doubt,
+      doubt: latestSnapshot.doubt ?? eligibleSnapshots.doubt,
       content: contents.get(latestSnapshot.id),
     }
   );
@@ -201,7 +202,7 @@ export interface ResolvedSnapshot {
  * @param isLossAllowed whether to accept a snapshot that has permanently lost data. Default: false
  * @throws `snapshot.incomplete`, and the errors of `readSnapshot`
  */
-export async function resolveSnapshot(
+export async function readSnapshotWithRepairs(
   { cluster, id, content, markers }: FoundSnapshot,
   isLossAllowed = false,
 ): Promise<ResolvedSnapshot> {
@@ -219,9 +220,12 @@ async function applyRepairs(
   { record, summary, map }: SnapshotContent,
   markers: LossMarkers | undefined,
 ): Promise<ResolvedSnapshot> {
-  const replacements = await readReplacements(cluster, markers?.replaced ?? [], { needs: record.needs });
+  const replacements = await readActiveReplacements(cluster, markers?.replaced ?? [], {
+    needs: record.needs,
+  });
   const repairedMap = applyReplacementsToMap(map, replacements);
-  const recordedLoss = markers?.incomplete.includes(id) === true ? await readLoss(cluster, id) : undefined;
+  const recordedLoss =
+    markers?.incomplete.includes(id) === true ? await readIncompleteMarker(cluster, id) : undefined;
   if (replacements.size === 0 && recordedLoss === undefined) return { summary, map };
   const lostChunks = await findStillLostChunks(cluster, markers?.replaced ?? [], recordedLoss?.objects ?? []);
   const loss = measureLoss(summary, repairedMap, lostChunks);
@@ -242,19 +246,23 @@ export async function readIncompleteIds(
   cluster: Cluster,
   markers: LossMarkers,
 ): Promise<ReadonlySet<string>> {
-  const incompleteMarkers = await readMarkers(cluster, 'incomplete', markers.incomplete);
-  const losses = await mapConcurrently(incompleteMarkers, READ_CONCURRENCY, async ([id, marker]) => {
-    // A newer version wrote this marker in a form that we cannot interpret, so assume that the loss remains.
-    if (parseLoss(marker) === undefined) return [id];
-    try {
-      const { loss } = await applyRepairs(cluster, id, await readSnapshot(cluster, id), markers);
-      return loss === undefined ? [] : [id];
-    } catch (error) {
-      if (!isObjectError(error)) throw error;
-      return [id];
-    }
-  });
-  return new Set(losses.flat());
+  const incompleteMarkers = await readValidMarkers(cluster, 'incomplete', markers.incomplete);
+  const stillIncompleteIds = await mapConcurrently(
+    incompleteMarkers,
+    READ_CONCURRENCY,
+    async ([id, marker]) => {
+      // A newer version wrote this marker in a form that we cannot interpret, so assume that the loss remains.
+      if (parseIncompleteMarker(marker) === undefined) return [id];
+      try {
+        const { loss } = await applyRepairs(cluster, id, await readSnapshot(cluster, id), markers);
+        return loss === undefined ? [] : [id];
+      } catch (error) {
+        if (!isObjectError(error)) throw error;
+        return [id];
+      }
+    },
+  );
+  return new Set(stillIncompleteIds.flat());
 }
 
 function incompleteError(id: string, loss: Loss): KlosetStoreError {
@@ -301,18 +309,18 @@ export async function findSnapshot(
     });
   }
   if (reference === 'latest') {
-    const holders = new Set(candidates.map(({ cluster }) => cluster.id));
-    if (holders.size > 1) {
+    const clusterIds = new Set(candidates.map(({ cluster }) => cluster.id));
+    if (clusterIds.size > 1) {
       throw new KlosetStoreError(
         'snapshot.ambiguous',
-        `${locationPhrase} holds snapshots of ${holders.size} clusters, so "latest" is ambiguous`,
+        `${locationPhrase} holds snapshots of ${clusterIds.size} clusters, so "latest" is ambiguous`,
         {
-          advice: `Name the cluster with --cluster: ${await readClusterNamesAsText(store, ring, holders)}.`,
+          advice: `Name the cluster with --cluster: ${await readClusterNamesAsText(store, ring, clusterIds)}.`,
         },
       );
     }
     const { cluster } = candidates[0]!;
-    const latestSnapshot = await findLatestComplete(
+    const latestSnapshot = await findLatestCompleteSnapshot(
       cluster,
       candidates.map(({ id }) => id),
       listings.get(cluster.id)!,
@@ -358,12 +366,12 @@ export async function findSnapshot(
  * Returns the snapshot that `latest` means for a cluster: the newest one that is not forgotten, not incomplete, and not written with
  * a revoked key.
  */
-export async function findLatestIntact(
+export async function findLatestEligibleSnapshot(
   cluster: Cluster,
   listing: ClusterListing,
 ): Promise<LatestOfCluster | undefined> {
   const forgottenIds = await readForgottenIds(cluster, listing);
-  return findLatestComplete(
+  return findLatestCompleteSnapshot(
     cluster,
     listing.snapshots.filter((id) => !forgottenIds.has(id)),
     listing,
@@ -371,7 +379,7 @@ export async function findLatestIntact(
 }
 
 /** Finds the latest snapshot that has not lost any data. */
-async function findLatestComplete(
+async function findLatestCompleteSnapshot(
   cluster: Cluster,
   ids: readonly string[],
   { markers, arrivals }: Pick<ClusterListing, 'markers' | 'arrivals'>,
@@ -382,7 +390,7 @@ async function findLatestComplete(
     const latestSnapshot = await findLatestSnapshot(cluster, remainingIds, arrivals);
     const loss =
       latestSnapshot !== undefined && markers.incomplete.includes(latestSnapshot.id)
-        ? (await resolveSnapshot({ ...latestSnapshot, cluster, markers }, true)).loss
+        ? (await readSnapshotWithRepairs({ ...latestSnapshot, cluster, markers }, true)).loss
         : undefined;
     if (latestSnapshot === undefined || loss === undefined) {
       if (latestSnapshot === undefined || skippedReason === undefined) return latestSnapshot;
@@ -407,11 +415,11 @@ async function findDeletedSnapshot(
   listedSnapshots: readonly { readonly id: string }[],
 ): Promise<{ cluster: Cluster; id: string } | undefined> {
   const id = reference.toLowerCase();
-  const isWanted =
+  const shouldSearchOlderVersions =
     store.onRecovered !== undefined &&
     parseObjectName(`${clusterPrefix('0'.repeat(32))}snapshots/${id}`).kind === 'snapshot' &&
     !listedSnapshots.some((each) => each.id === id);
-  if (!isWanted) return undefined;
+  if (!shouldSearchOlderVersions) return undefined;
   for (const cluster of clusters) {
     try {
       // Bypass the cache, because a cached record does not prove that the store has it.

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { countingStorage, type CountingStorage } from '@etcd-kloset/storage';
 import { createDiskCache } from '../cache/disk-cache.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { snapshotName } from '../format/object-names.ts';
+import { snapshotRecordName } from '../format/object-names.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
 import { clusterByName, type Cluster } from '../cluster/cluster-folder.ts';
 import { listSnapshots } from './snapshots.ts';
@@ -46,7 +46,7 @@ describe('cached summaries', () => {
 
   it('are read from the store again if the record has changed', async () => {
     await countReads();
-    utimesSync(path.join(test.folder, snapshotName(cluster.id, IDS[0]!)), 1, 1);
+    utimesSync(path.join(test.folder, snapshotRecordName(cluster.id, IDS[0]!)), 1, 1);
     expect([await countReads(), await countReads()]).toEqual([1, 0]);
   });
 

@@ -1,7 +1,7 @@
 import { zstdDecompressSync } from 'node:zlib';
 import * as z from 'zod';
 import { compress } from '../format/compress.ts';
-import { snapshotName, summariesCacheName } from '../format/object-names.ts';
+import { snapshotRecordName, summariesCacheName } from '../format/object-names.ts';
 import { summarySchema } from '../format/snapshot-summary.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
 import { decryptSummary, parseSnapshotRecord } from '../objects/snapshot-record.ts';
@@ -37,8 +37,11 @@ export async function withSummaryCache<T>(
   work: (loadSummary: ReadSummary) => Promise<T>,
 ): Promise<T> {
   const { store, ring, id: folder } = cluster;
-  const packName = summariesCacheName(folder);
-  const cachedSummaries = decryptCacheFile(cluster, await store.cache?.get(packName, MAX_CACHE_FILE_BYTES));
+  const cacheFileName = summariesCacheName(folder);
+  const cachedSummaries = decryptCacheFile(
+    cluster,
+    await store.cache?.get(cacheFileName, MAX_CACHE_FILE_BYTES),
+  );
   const seenSummaries = new Map<string, CachedSummary>();
   let newCount = 0;
   const indexedSummaries = await store.memo?.readIndexedSummaries?.(
@@ -46,7 +49,7 @@ export async function withSummaryCache<T>(
     [...arrivals.keys()].filter((id) => !cachedSummaries.has(id)).sort(),
   );
   const loadSummary: ReadSummary = async (id) => {
-    const name = snapshotName(folder, id);
+    const name = snapshotRecordName(folder, id);
     const modifiedAt = arrivals.get(id)?.getTime() ?? 0;
     const cachedSummary = cachedSummaries.get(id);
     if (cachedSummary?.modified === modifiedAt) {
@@ -68,7 +71,10 @@ export async function withSummaryCache<T>(
   const result = await work(loadSummary);
   if (newCount > 0) {
     const plaintext = Buffer.from(JSON.stringify([...seenSummaries.values()]));
-    await store.cache?.put(packName, encryptMetadata(buildEncryptionParams(cluster), compress(plaintext)));
+    await store.cache?.put(
+      cacheFileName,
+      encryptMetadata(buildEncryptionParams(cluster), compress(plaintext)),
+    );
   }
   return result;
 }
@@ -89,9 +95,9 @@ function decryptCacheFile(cluster: Cluster, ciphertext: Buffer | undefined): Map
 }
 
 function buildEncryptionParams({ ring, id: cluster }: Cluster): MetadataKeyAndContext {
-  fields ??= JSON.stringify(z.toJSONSchema(summarySchema));
+  summarySchemaJson ??= JSON.stringify(z.toJSONSchema(summarySchema));
   const { store, epoch } = ring;
-  const context = { format: FORMAT_VERSION, store, cluster, kind: 'summaries', id: fields, epoch };
+  const context = { format: FORMAT_VERSION, store, cluster, kind: 'summaries', id: summarySchemaJson, epoch };
   return { key: ring.metadataKey(cluster, epoch), context };
 }
 
@@ -99,4 +105,4 @@ function buildEncryptionParams({ ring, id: cluster }: Cluster): MetadataKeyAndCo
  * The summary schema, used as encryption context. A newer program thus ignores a cache that lacks its new
  * fields.
  */
-let fields: string | undefined;
+let summarySchemaJson: string | undefined;

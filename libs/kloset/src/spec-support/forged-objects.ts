@@ -1,4 +1,4 @@
-import { clusterConfigObjectName, snapshotName } from '../format/object-names.ts';
+import { clusterConfigObjectName, snapshotRecordName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
@@ -39,7 +39,7 @@ export async function putRecord(
   needs: readonly NeededObject[] = [],
 ): Promise<string> {
   const map = { tables: [], rowChunks: [], bucketChunks: [] };
-  const name = snapshotName(id, changes.id);
+  const name = snapshotRecordName(id, changes.id);
   await store.storage.put(name, encryptRecord(ring, id, sampleSummary(changes), map, needs));
   return name;
 }

@@ -22,7 +22,7 @@ import {
   readTable,
 } from '../cluster/cluster-folder.ts';
 import { listClusterIds, listClusters } from '../cluster/cluster-config.ts';
-import { openOwnerKeys, readCredentialRing } from '../key-management/open-keys.ts';
+import { decryptMasterKeysAsOwner, readCredentialRing } from '../key-management/open-keys.ts';
 import { listSnapshots, selectClusters } from '../snapshots/snapshots.ts';
 import { openStore } from '../open/open-store.ts';
 import { type Store } from '../store/store.ts';
@@ -41,13 +41,13 @@ const READS: Readonly<Record<string, (store: Store, ring: KeyRing) => Promise<un
   /** Repeats one name, which reaches the limit quickly and without using memory. */
   repeated: (store, ring) => listEndless(store, ring, () => 0),
   async keys(store) {
-    await openOwnerKeys(store, { identities: [], passphrases: ['open sesame'] });
+    await decryptMasterKeysAsOwner(store, { identities: [], passphrases: ['open sesame'] });
     return 'opened';
   },
   check: async (store) => problemKinds(await checkStore(store)),
   async checkData(store) {
     const ring = createOwnerRing(
-      await openOwnerKeys(store, { identities: [], passphrases: ['open sesame'] }),
+      await decryptMasterKeysAsOwner(store, { identities: [], passphrases: ['open sesame'] }),
     );
     return problemKinds(await checkStore(store, { ring, readData: true }));
   },

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { encodeHeader, FORMAT_VERSION } from '../objects/header.ts';
-import { compressWithSize } from '../objects/metadata-object.ts';
+import { compressWithSizePrefix } from '../objects/metadata-object.ts';
 import { encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
@@ -28,7 +28,7 @@ export function encryptRecordParts(
         key: ring.metadataKey(cluster, epoch),
         context: { format: FORMAT_VERSION, store, cluster, kind, id: partId, epoch },
       },
-      compressWithSize([plain]),
+      compressWithSizePrefix([plain]),
     );
   const encrypted = [
     encrypt('snapshot-summary', id, summary),

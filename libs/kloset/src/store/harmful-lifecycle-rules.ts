@@ -68,7 +68,10 @@ export async function findHarmfulRules(
  * @returns a warning for each harmful rule that is not fatal
  * @throws KlosetStoreError `store.endangered` if a rule is fatal
  */
-export async function requireHarmlessRules(storage: Storage, signal?: AbortSignal): Promise<string[]> {
+export async function requireNoFatalLifecycleRules(
+  storage: Storage,
+  signal?: AbortSignal,
+): Promise<string[]> {
   const rules = (await findHarmfulRules(storage, signal)) ?? [];
   const fatalRule = rules.find(({ isFatal }) => isFatal);
   if (fatalRule === undefined) return rules.map(({ message }) => message);
@@ -113,8 +116,8 @@ function assessRule(rule: LifecycleRule, { cold }: Pick<Storage, 'cold'>): Harmf
   return [{ rule: id, does: 'freeze', afterDays, message, isFatal: !onlyChunks || afterDays < EARLY_DAYS }];
 }
 
-function canPatternStartWith(name: string, prefix: string): boolean {
+function canPatternStartWith(pattern: string, prefix: string): boolean {
   const matchesCharacter = (character: string, at: number): boolean =>
-    name[at] === '*' ? character !== '/' : name[at] === character;
+    pattern[at] === '*' ? character !== '/' : pattern[at] === character;
   return Array.from(prefix).every(matchesCharacter);
 }

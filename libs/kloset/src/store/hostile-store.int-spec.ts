@@ -3,7 +3,7 @@ import path from 'node:path';
 import { resolveTestProgram, runWithMemoryLimit } from '@etcd-kloset/testing';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { ByteWriter } from '../format/byte-reader-writer.ts';
-import { chunkName, clusterConfigObjectName, snapshotName, tableName } from '../format/object-names.ts';
+import { chunkName, clusterConfigObjectName, snapshotRecordName, tableName } from '../format/object-names.ts';
 import { encodeSummary } from '../format/snapshot-summary.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encodeCredential } from '../keys/credential-file.ts';
@@ -76,7 +76,7 @@ describe('a store that was filled with objects to exhaust its readers’ memory'
   it('can be read despite huge records', async () => {
     // Each 60 MiB record is within the limit, but together they exceed the available memory.
     for (let at = 0; at < 11; at++)
-      await putSparse(snapshotName(CLUSTER, idFor(at)), (at < 2 ? 250 : 60) * MIB);
+      await putSparse(snapshotRecordName(CLUSTER, idFor(at)), (at < 2 ? 250 : 60) * MIB);
     expect(await readIt('summaries', 'lists')).toEqual([
       ['object.malformed', 'object.rotten'],
       [1, 0, 11],
@@ -84,7 +84,7 @@ describe('a store that was filled with objects to exhaust its readers’ memory'
   });
 
   it('can be read despite records that list millions of objects', async () => {
-    const names = Array.from({ length: 4 }, (_, at) => snapshotName(CLUSTER, idFor(at)));
+    const names = Array.from({ length: 4 }, (_, at) => snapshotRecordName(CLUSTER, idFor(at)));
     await putLinked(names, recordWithNeeds(1_500_000));
     expect(await readIt('summaries', 'check')).toEqual([['object.malformed'], ['malformed']]);
   });
@@ -117,7 +117,7 @@ describe('a store with decompression bombs that were written with one cluster’
   async function putRecords(parts: PlainParts): Promise<void> {
     for (let at = 0; at < 3; at++) {
       await test.storage.put(
-        snapshotName(mine().id, idFor(at)),
+        snapshotRecordName(mine().id, idFor(at)),
         encryptRecordParts(mine(), idFor(at), parts),
       );
     }
@@ -177,7 +177,7 @@ describe('a store with decompression bombs that were written with one cluster’
     const rows = { total: 0, new: 0 };
     const summary = sampleSummary({ cluster: 'mine', id: idFor(0), rows });
     const record = encryptRecord(ring, id, summary, map, [{ kind: 'chunk', digest, size }]);
-    await test.storage.put(snapshotName(id, idFor(0)), record);
+    await test.storage.put(snapshotRecordName(id, idFor(0)), record);
     expect(await readIt('checkData')).toEqual([expect.arrayContaining(['unreadable'])]);
   });
 });

@@ -69,13 +69,13 @@ export function readOnce<T>({ memo }: Pick<Store, 'memo'>, key: string, read: ()
   return memo.results.get(key) as Promise<T>;
 }
 
-/** Returns the unverified bytes of an object, if {@link holdObject} has read them. */
-export function findHeldObject({ memo }: Store, name: string): Promise<Buffer> | undefined {
+/** Returns the unverified bytes of an object, if {@link readObjectIntoMemo} has read them. */
+export function findMemoizedObject({ memo }: Store, name: string): Promise<Buffer> | undefined {
   return memo?.results.get(`bytes ${name}`) as Promise<Buffer> | undefined;
 }
 
 /** Reads a whole object and keeps it in the memo. @returns undefined if the handle has no memo, or the memo is full */
-export function holdObject(
+export function readObjectIntoMemo(
   store: Store,
   name: string,
   length: number,
@@ -83,7 +83,7 @@ export function holdObject(
 ): Promise<Buffer> | undefined {
   const { memo, storage } = store;
   if (memo === undefined || memo.heldBytes + length > MAX_HELD_OBJECT_BYTES)
-    return findHeldObject(store, name);
+    return findMemoizedObject(store, name);
   return readOnce(store, `bytes ${name}`, () => {
     memo.heldBytes += length;
     return withMemoryBudget(storage.url, length, () => storage.get(name, { offset: 0, length }, { signal }));

@@ -10,7 +10,7 @@ import { createDiskCache } from '../cache/disk-cache.ts';
 import {
   chunkName,
   clusterConfigObjectName,
-  snapshotName,
+  snapshotRecordName,
   STORE_FILE,
   tableName,
 } from '../format/object-names.ts';
@@ -21,7 +21,7 @@ import { type Cluster, readChunk, readSnapshot, readSummary, readTable } from '.
 import { readClusterConfigObject } from '../cluster/cluster-config.ts';
 import { findSnapshot } from '../snapshots/snapshots.ts';
 import { findIntactVersion, withMemoryBudget } from './read-object.ts';
-import { openOwnerKeys, readKeyFiles } from '../key-management/open-keys.ts';
+import { decryptMasterKeysAsOwner, readKeyFiles } from '../key-management/open-keys.ts';
 import { openStore } from '../open/open-store.ts';
 import { type RecoveredObject, type Store } from './store.ts';
 
@@ -96,7 +96,7 @@ const withRecovery = (store: Store): Cluster => ({
 
 const need = (kind: 'chunk' | 'table'): string => parts.needs.find((each) => each.kind === kind)!.digest;
 
-const record = (): string => snapshotName(cluster.id, parts.summary.id);
+const record = (): string => snapshotRecordName(cluster.id, parts.summary.id);
 
 const corrupt = async (name: string): Promise<void> =>
   test.storage.overwrite(name, flipBit(await test.storage.get(name), 60));
@@ -159,7 +159,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     });
     await test.storage.overwrite(
       record(),
-      await test.storage.get(snapshotName(cluster.id, later.summary.id)),
+      await test.storage.get(snapshotRecordName(cluster.id, later.summary.id)),
     );
     expect(await captureErrorCode(() => readSummary(parts.cluster, parts.summary.id))).toBe(
       'seal.does-not-open',
@@ -224,9 +224,11 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     await test.storage.put(name, Buffer.from('x'));
     await test.storage.overwrite(name, Buffer.from('x'), 'storage.frozen');
     const secrets = { identities: [], passphrases: ['open sesame'] };
-    expect((await openOwnerKeys(cluster.store, secrets)).store).toBe(test.store.id);
+    expect((await decryptMasterKeysAsOwner(cluster.store, secrets)).store).toBe(test.store.id);
     await test.storage.delete(`keys/${key!.name}`);
-    expect(await captureErrorCode(() => openOwnerKeys(cluster.store, secrets))).toBe('storage.frozen');
+    expect(await captureErrorCode(() => decryptMasterKeysAsOwner(cluster.store, secrets))).toBe(
+      'storage.frozen',
+    );
   });
 
   it('is found by its full id if it is a deleted snapshot record', async () => {
@@ -246,7 +248,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     expect(await captureErrorCode(() => openStore(test.storage))).toBe('store.not-a-store');
     const onRecovered = (found: RecoveredObject): void => void recovered.push(found);
     const store = await openStore(test.storage, { onRecovered });
-    const bundle = await openOwnerKeys(store, { identities: [], passphrases: ['open sesame'] });
+    const bundle = await decryptMasterKeysAsOwner(store, { identities: [], passphrases: ['open sesame'] });
     const found = await findSnapshot(store, createOwnerRing(bundle), parts.summary.id, 'prod');
     expect((await readSnapshot(found.cluster, found.id)).summary.id).toBe(parts.summary.id);
     await readChunk(found.cluster, need('chunk'));
@@ -364,7 +366,7 @@ describe('an object in the cache', () => {
       time: new Date('2026-01-01T01:00:00Z'),
     });
     const { cache, cluster: own } = cached();
-    await cache.put(record(), await test.storage.get(snapshotName(cluster.id, later.summary.id)));
+    await cache.put(record(), await test.storage.get(snapshotRecordName(cluster.id, later.summary.id)));
     expect((await readSummary(own, parts.summary.id)).id).toBe(parts.summary.id);
   });
 

@@ -65,7 +65,7 @@ async function readWithinSizeLimit<T>(
   const cachedValue = await readFromCache(store, name, limit, verify);
   if (cachedValue !== undefined) return cachedValue.result;
   try {
-    const bytes = await getObject(store, name, limit, signal);
+    const bytes = await readUnverifiedObject(store, name, limit, signal);
     const result = await verify(bytes);
     await store.cache?.put(name, bytes);
     return result;
@@ -140,7 +140,7 @@ async function readFromCache<T>(
  * @throws KlosetStoreError `object.missing` and `object.rotten` instead of the storage's not-found and
  * too-large
  */
-export async function getObject(
+export async function readUnverifiedObject(
   { storage }: Pick<Store, 'storage'>,
   name: string,
   maxBytes: number,
@@ -156,7 +156,7 @@ export async function getObject(
   }
 }
 
-/** Whether `getObject` failed because the object exceeds `maxBytes`. */
+/** Whether `readUnverifiedObject` failed because the object exceeds `maxBytes`. */
 function isTooLarge(error: unknown): boolean {
   const { cause } = error as { readonly cause?: unknown };
   return cause instanceof StorageError && cause.code === 'storage.too-large';
@@ -314,10 +314,10 @@ export async function* listWithinMemoryLimit(
 }
 
 /** @throws `store.too-many-objects` if this many names would not fit into the heap */
-export function requireMemoryForNames(names: number, url: string): void {
-  if (names % 1000 !== 0) return;
+export function requireMemoryForNames(nameCount: number, url: string): void {
+  if (nameCount % 1000 !== 0) return;
   const maxNames = Math.floor(getHeapStatistics().heap_size_limit / HEAP_BYTES_PER_NAME);
-  if (names <= maxNames) return;
+  if (nameCount <= maxNames) return;
   throw new KlosetStoreError(
     'store.too-many-objects',
     `the store ${url} lists more than the ${maxNames} names that this process has memory for`,

@@ -28,7 +28,7 @@ export interface Store {
    * a key has confirmed the store's identity; further calls wait for the first one.
    */
   readonly restoreRootFiles?: (() => Promise<void>) | undefined;
-  /** Set by `deferMarkersIfFull`. It writes the markers of a cluster's folder that are only in memory. */
+  /** Set by `withMarkersBufferedIfFull`. It writes the markers of a cluster's folder that are only in memory. */
   readonly writeDeferredMarkers?: ((cluster: string) => Promise<void>) | undefined;
 }
 

@@ -1,4 +1,4 @@
-import { putHeaderIndex, toIndexEntry } from '../change-log/header-index.ts';
+import { putHeaderIndexIfItFits, toIndexEntry } from '../change-log/header-index.ts';
 import { listHeaderIndexes, listSegmentObjects } from '../change-log/list-change-log.ts';
 import { readHeadersByObject } from '../change-log/segment-headers.ts';
 import { type StoredSegment } from '../change-log/segment.ts';
@@ -19,7 +19,7 @@ export async function forgeIndexes(
     const entries = found.map(({ object, epoch, headers }) =>
       toIndexEntry(object, epoch, headers.flatMap(change)),
     );
-    await putHeaderIndex(
+    await putHeaderIndexIfItFits(
       cluster,
       { fromMs: day * DAY_MS, untilMs: (day + 1) * DAY_MS },
       entries,

@@ -60,14 +60,14 @@ export class MessageDecoder {
     return field.isAlways ? null : undefined;
   }
 
-  #decodeField(wire: WireReader, field: Field, wireType: number, before: Json | undefined): Json {
+  #decodeField(wire: WireReader, field: Field, wireType: number, valueSoFar: Json | undefined): Json {
     if (field.isMap) {
-      const map = (before ?? {}) as Record<string, Json>;
+      const map = (valueSoFar ?? {}) as Record<string, Json>;
       this.#decodeMapEntry(wire, field.of, map);
       return map;
     }
     if (!field.isList) return this.#decodeValue(wire, field.of);
-    const list = (before ?? []) as Json[];
+    const list = (valueSoFar ?? []) as Json[];
     if (wireType === 2 && isNumericType(field.of)) {
       // This is a packed repeated field: several numbers under one tag.
       for (const end = wire.readLength() + wire.at; wire.at < end;)

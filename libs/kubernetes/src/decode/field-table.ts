@@ -31,7 +31,7 @@ let lines: ReadonlyMap<string, string> | undefined;
 const types = new Map<string, MessageType>();
 
 /** The table is indexed on first use, because most commands decode no objects. */
-function findTableLine(name: string): string | undefined {
+function findFieldTableEntry(name: string): string | undefined {
   lines ??= new Map(
     FIELDS.trim()
       .split('\n')
@@ -48,15 +48,15 @@ function findTableLine(name: string): string | undefined {
  * as Status.
  */
 export function findMessageTypeName(apiVersion: string, kind: string): string | undefined {
-  const packages = findTableLine(`@${apiVersion}`)?.split(' ') ?? [];
+  const packages = findFieldTableEntry(`@${apiVersion}`)?.split(' ') ?? [];
   return [...packages, 'meta/v1']
     .map((each) => `${each}.${kind}`)
-    .find((name) => findTableLine(name) !== undefined);
+    .find((name) => findFieldTableEntry(name) !== undefined);
 }
 
 /** Lists the API versions of a group that have the kind, such as `policy/v1`. */
-export function listKindVersions(group: string, kind: string): readonly string[] {
-  findTableLine('');
+export function listApiVersionsOfKind(group: string, kind: string): readonly string[] {
+  findFieldTableEntry('');
   return Array.from(lines!, ([name]) => name)
     .filter((name) => name.startsWith(`@${group}/`))
     .map((name) => name.slice(1))
@@ -66,7 +66,7 @@ export function listKindVersions(group: string, kind: string): readonly string[]
 export function getMessageType(name: string): MessageType {
   const cachedType = types.get(name);
   if (cachedType !== undefined) return cachedType;
-  const line = findTableLine(name)!;
+  const line = findFieldTableEntry(name)!;
   const packageName = name.slice(0, name.lastIndexOf('.'));
   const fieldsByNumber = new Map<number, Field>();
   const fields =
@@ -87,7 +87,7 @@ export function isCollection({ isList, isMap }: Field): boolean {
 const FIELD = /^(\d+)(\w*)([*%?^!~-]*)(?::(.*))?$/;
 
 function parseField(text: string, at: number, packageName: string, byNumber: Map<number, Field>): Field {
-  const [, number, name, marks, typeName = 's'] = FIELD.exec(text) as unknown as [
+  const [, number, name, modifiers, typeName = 's'] = FIELD.exec(text) as unknown as [
     string,
     string,
     string,
@@ -98,13 +98,13 @@ function parseField(text: string, at: number, packageName: string, byNumber: Map
     at,
     name,
     of: typeName.startsWith('.') ? packageName + typeName : typeName,
-    isList: marks.includes('*'),
-    isMap: marks.includes('%'),
-    isPointer: marks.includes('?'),
-    isInline: marks.includes('^'),
-    isAlways: marks.includes('!'),
-    isLeftOutWhenZero: marks.includes('~'),
-    isGone: marks.includes('-'),
+    isList: modifiers.includes('*'),
+    isMap: modifiers.includes('%'),
+    isPointer: modifiers.includes('?'),
+    isInline: modifiers.includes('^'),
+    isAlways: modifiers.includes('!'),
+    isLeftOutWhenZero: modifiers.includes('~'),
+    isGone: modifiers.includes('-'),
   };
   byNumber.set(Number(number), field);
   return field;

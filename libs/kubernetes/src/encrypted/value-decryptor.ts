@@ -69,11 +69,11 @@ function tryDecrypt(
     return undefined;
   }
   // CBC is not authenticated: about one wrong key in 256 produces valid padding.
-  return provider !== 'aescbc' || beginsLikeObject(plaintext) ? plaintext : undefined;
+  return provider !== 'aescbc' || startsLikeKubernetesObject(plaintext) ? plaintext : undefined;
 }
 
 /** An API server writes only protobuf, JSON or CBOR. */
-function beginsLikeObject(value: Uint8Array): boolean {
+function startsLikeKubernetesObject(value: Uint8Array): boolean {
   const head = Buffer.from(value.subarray(0, 4)).toString('latin1');
   return head === 'k8s\0' || head.startsWith('{') || head.startsWith('\xd9\xd9\xf7');
 }

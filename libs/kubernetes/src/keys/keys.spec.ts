@@ -1,7 +1,7 @@
 import { KubernetesError } from '../kubernetes-error.ts';
 import { resolveObjectName } from './resolve-object-name.ts';
 import { type ObjectKey, parseObjectKey } from './parse-object-key.ts';
-import { parseCustomResource } from './resources.ts';
+import { parseResourceFromCrd } from './resources.ts';
 
 const REGISTRY = { prefix: '/registry/' };
 
@@ -115,7 +115,7 @@ describe('resolving a kubectl-style name', () => {
     const options = {
       namespace: 'shop',
       prefixes: ['/registry/'],
-      customResources: [parseCustomResource(definition)!],
+      customResources: [parseResourceFromCrd(definition)!],
     };
     for (const words of ['wg/one', 'widget/one', 'Widget.example.com/one'])
       expect(resolveObjectName(words, options)).toEqual(['/registry/example.com/widgets/shop/one']);

@@ -32,19 +32,19 @@ export function parseObjectKey(key: string, prefixes: readonly string[]): Object
       .toReversed()
       .map((each) => [each.keyPath, each]),
   );
-  const afterFirst = prefix.length + firstSegment.length + 1;
-  const resourceOfFirstPart = byKeyPath.get(firstSegment);
-  if (resourceOfFirstPart !== undefined)
+  const secondSegmentStart = prefix.length + firstSegment.length + 1;
+  const oneSegmentResource = byKeyPath.get(firstSegment);
+  if (oneSegmentResource !== undefined)
     return buildObjectKey(
       prefix,
-      resourceOfFirstPart.group,
-      resourceOfFirstPart.name,
+      oneSegmentResource.group,
+      oneSegmentResource.name,
       key,
-      afterFirst,
-      resourceOfFirstPart.isNamespaced,
+      secondSegmentStart,
+      oneSegmentResource.isNamespaced,
     );
-  const secondSegment = readSegment(key, afterFirst);
-  const afterSecond = afterFirst + secondSegment.length + 1;
+  const secondSegment = readSegment(key, secondSegmentStart);
+  const thirdSegmentStart = secondSegmentStart + secondSegment.length + 1;
   const twoSegmentResource = byKeyPath.get(`${firstSegment}/${secondSegment}`);
   if (twoSegmentResource !== undefined)
     return buildObjectKey(
@@ -52,13 +52,27 @@ export function parseObjectKey(key: string, prefixes: readonly string[]): Object
       twoSegmentResource.group,
       twoSegmentResource.name,
       key,
-      afterSecond,
+      thirdSegmentStart,
       twoSegmentResource.isNamespaced,
     );
   // The group of a custom resource always contains a dot.
   return firstSegment.includes('.')
-    ? buildObjectKey(prefix, firstSegment, secondSegment, key, afterSecond, key.includes('/', afterSecond))
-    : buildObjectKey(prefix, '', firstSegment, key, afterFirst, key.includes('/', afterFirst));
+    ? buildObjectKey(
+        prefix,
+        firstSegment,
+        secondSegment,
+        key,
+        thirdSegmentStart,
+        key.includes('/', thirdSegmentStart),
+      )
+    : buildObjectKey(
+        prefix,
+        '',
+        firstSegment,
+        key,
+        secondSegmentStart,
+        key.includes('/', secondSegmentStart),
+      );
 }
 
 /** Returns the path segment that begins at `start`. */

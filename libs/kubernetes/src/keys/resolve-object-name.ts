@@ -7,7 +7,7 @@ interface ResolveOptions {
   /** The key prefixes of the API servers, such as `/registry/`. */
   readonly prefixes: readonly string[];
   /**
-   * The custom resources of the cluster (see `parseCustomResource`). Without this list, their names must include
+   * The custom resources of the cluster (see `parseResourceFromCrd`). Without this list, their names must include
    * the group, as in `widgets.example.com/one`.
    */
   readonly customResources?: readonly Resource[];
@@ -20,11 +20,11 @@ interface ResolveOptions {
  * @throws {@link KubernetesError} `name.bad`
  */
 export function resolveObjectName(
-  words: string,
+  kubectlName: string,
   { namespace, prefixes, customResources = [] }: ResolveOptions,
 ): readonly string[] {
-  const [, type, name = ''] = WORDS.exec(words) ?? [];
-  if (type === undefined) throw invalidNameError(`"${words}" is not a valid object name.`);
+  const [, type, name = ''] = WORDS.exec(kubectlName) ?? [];
+  if (type === undefined) throw invalidNameError(`"${kubectlName}" is not a valid object name.`);
   const matchingResources = findResources(type.toLowerCase(), [
     ...listBuiltInResources(),
     ...customResources,
@@ -57,8 +57,8 @@ function findResources(type: string, resources: readonly Resource[]): readonly R
       ? [firstResource, asCustomResource(firstResource)]
       : [firstResource];
   if (!group.includes('.')) return [];
-  const names = [...new Set([word, `${word}s`, `${word}es`, word.replace(/y$/, 'ies')])];
-  return names.flatMap((name) =>
+  const pluralCandidates = [...new Set([word, `${word}s`, `${word}es`, word.replace(/y$/, 'ies')])];
+  return pluralCandidates.flatMap((name) =>
     [true, false].map((isNamespaced) => ({
       group,
       name,

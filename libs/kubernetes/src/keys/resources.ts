@@ -161,7 +161,7 @@ let byKind: ReadonlyMap<string, readonly Resource[]> | undefined;
  * Returns the possible first path segments of a kind's keys under the API server's prefix, such as `services`
  * for a Service.
  */
-export function listKeyRoots(kind: string): readonly string[] {
+export function listFirstKeySegmentsOfKind(kind: string): readonly string[] {
   byKind ??= Map.groupBy(listBuiltInResources(), (resource) => resource.kind);
   const knownFolders = byKind.get(kind)?.map(({ keyPath }) => keyPath.split('/', 1)[0]!) ?? [];
   const parts = [...knownFolders, ...(getOwnProperty(UNLISTED, kind) ?? [])];
@@ -176,7 +176,7 @@ export function isOpenshift(group: string): boolean {
 }
 
 /** Returns the resource that a CustomResourceDefinition defines. */
-export function parseCustomResource(definition: JsonObject): Resource | undefined {
+export function parseResourceFromCrd(definition: JsonObject): Resource | undefined {
   const group = getAtPath(definition, 'spec', 'group');
   const name = getAtPath(definition, 'spec', 'names', 'plural');
   const kind = getAtPath(definition, 'spec', 'names', 'kind');

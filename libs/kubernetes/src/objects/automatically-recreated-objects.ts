@@ -1,14 +1,14 @@
 import { getAtPath, isObject, type JsonObject, getOwnProperty, getStringAtPath, toJson } from '../json.ts';
 import { isBuiltIn } from '../keys/resources.ts';
-import { getTypeName } from './manifest.ts';
+import { formatKindAndGroup } from './manifest.ts';
 
 /**
  * Names the component that recreates an object after it is deleted, if there is one. Such objects do not need
  * to be applied. Volumes and generated passwords are excluded, because they would not be recreated with the
  * same contents.
  */
-export function findRecreator(object: JsonObject): string | undefined {
-  const type = getTypeName(object);
+export function findRecreatingComponent(object: JsonObject): string | undefined {
+  const type = formatKindAndGroup(object);
   const recreator =
     getOwnProperty(ALWAYS_RECREATED, type) ??
     getOwnProperty(SOMETIMES, type)?.(object) ??
@@ -69,10 +69,12 @@ const SOMETIMES: Readonly<Record<string, (object: JsonObject) => string | undefi
   ServiceAccount: (object) => {
     // A default account that was customized, for example with pull secrets, would be recreated without those
     // changes.
-    const isPlain = ['labels', 'annotations'].every(
+    const hasNoLabelsOrAnnotations = ['labels', 'annotations'].every(
       (name) => getAtPath(object, 'metadata', name) === undefined,
     );
-    return getName(object) === 'default' && isPlain && object['imagePullSecrets'] === undefined
+    return getName(object) === 'default' &&
+      hasNoLabelsOrAnnotations &&
+      object['imagePullSecrets'] === undefined
       ? 'the service account controller'
       : undefined;
   },
@@ -85,7 +87,7 @@ function findBootstrapRecreator(object: JsonObject): string | undefined {
     getLabel(object, 'kube-aggregator.kubernetes.io/automanaged') !== undefined ||
     getAnnotation(object, 'apf.kubernetes.io/autoupdate-spec') === 'true' ||
     (BOOTSTRAP_OBJECTS.has(
-      `${getTypeName(object)} ${getStringAtPath(object, 'metadata', 'namespace')}/${getName(object)}`,
+      `${formatKindAndGroup(object)} ${getStringAtPath(object, 'metadata', 'namespace')}/${getName(object)}`,
     ) &&
       !hasUserLabels(object));
   return isBootstrapObject ? API_SERVER : undefined;

@@ -1,13 +1,13 @@
 import { getAtPath, type JsonObject, getOwnProperty, getStringAtPath } from '../json.ts';
-import { getTypeName } from './manifest.ts';
+import { formatKindAndGroup } from './manifest.ts';
 
 /**
  * Says what to check after a restore if the object represents something outside etcd, such as a volume or a
  * machine.
  * @returns Advice for the user, or undefined if the object has no state outside etcd.
  */
-export function describeExternalState(object: JsonObject): string | undefined {
-  const type = getTypeName(object);
+export function findExternalStateAdvice(object: JsonObject): string | undefined {
+  const type = formatKindAndGroup(object);
   return MACHINES.test(type) ? MACHINE : getOwnProperty(ADVICE_BY_TYPE, type)?.(object);
 }
 

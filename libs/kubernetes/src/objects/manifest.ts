@@ -47,7 +47,10 @@ export function toManifest(
   if (hasStatus) delete draft['status'];
   cleanMetadata(draft, removedFields, remarks);
   removeNullTimestamps(draft);
-  getOwnProperty(RULES, getTypeName(object))?.({ draft, object, removed: removedFields, remarks, recreate });
+  getOwnProperty(
+    RULES,
+    formatKindAndGroup(object),
+  )?.({ draft, object, removed: removedFields, remarks, recreate });
   if (isTooLargeForApply(draft as JsonObject)) remarks.push(TOO_LARGE_REMARK);
   return { manifest: draft as JsonObject, removed: removedFields, remarks };
 }
@@ -59,7 +62,7 @@ export const TOO_LARGE_REMARK =
 const FREE_VOLUME = 'To free it, run: ';
 
 /** Returns the command in a claim's remark that frees its volume, or undefined for any other remark. */
-export function findFreeVolumeCommand(remark: string): string | undefined {
+export function extractReleaseVolumeCommand(remark: string): string | undefined {
   return remark.startsWith('If volume ') ? remark.split(FREE_VOLUME)[1] : undefined;
 }
 
@@ -136,7 +139,7 @@ function cleanMetadata(draft: Draft, removed: string[], remarks: string[]): void
 }
 
 /** Returns the kind and its group in kubectl's notation, such as `Pod` or `Job.batch`. */
-export function getTypeName(object: JsonObject): string {
+export function formatKindAndGroup(object: JsonObject): string {
   const [group, version] = getStringAtPath(object, 'apiVersion').split('/') as [string, string?];
   const kind = getStringAtPath(object, 'kind');
   return version === undefined ? kind : `${kind}.${group}`;
@@ -188,11 +191,11 @@ const RULES: Readonly<Record<string, (work: CleanupContext) => void>> = {
 function cleanService({ draft, removed, remarks, recreate }: CleanupContext): void {
   const spec = getObjectField(draft, 'spec');
   if (spec === undefined) return;
-  const hasAddress = !['None', '', undefined].includes(spec['clusterIP'] as string | undefined);
-  if (hasAddress && recreate.includes('addresses')) {
+  const hasClusterIp = !['None', '', undefined].includes(spec['clusterIP'] as string | undefined);
+  if (hasClusterIp && recreate.includes('addresses')) {
     deleteFields(spec, ['clusterIP', 'clusterIPs']);
     removed.push('spec.clusterIP');
-  } else if (hasAddress) {
+  } else if (hasClusterIp) {
     remarks.push(
       'The Service keeps its cluster IP. If the API server rejects it, remove spec.clusterIP and spec.clusterIPs (--recreate addresses) to get a new one.',
     );
@@ -201,12 +204,12 @@ function cleanService({ draft, removed, remarks, recreate }: CleanupContext): vo
   // External clients depend on the node ports of a NodePort Service. Those of a load balancer are an internal
   // detail.
   if (spec['type'] === 'NodePort') return;
-  let hadPorts = false;
+  let hadNodePorts = false;
   for (const port of getListField(spec, 'ports')) {
-    hadPorts ||= port['nodePort'] !== undefined;
+    hadNodePorts ||= port['nodePort'] !== undefined;
     delete port['nodePort'];
   }
-  if (hadPorts) removed.push('spec.ports.nodePort');
+  if (hadNodePorts) removed.push('spec.ports.nodePort');
 }
 
 const SET_FOR_PODS = 'nodeName priority preemptionPolicy overhead ephemeralContainers serviceAccount'.split(
@@ -220,15 +223,15 @@ function cleanPod({ draft }: CleanupContext): void {
   if (spec === undefined) return;
   // The scheduler and admission plugins set these fields again, and reject values that differ from theirs.
   deleteFields(spec, SET_FOR_PODS);
-  const tokens = new Set<string>();
+  const tokenVolumeNames = new Set<string>();
   for (const container of [...getListField(spec, 'initContainers'), ...getListField(spec, 'containers')])
     filterListField(container, 'volumeMounts', (mount) => {
       const volume = getStringAtPath(mount, 'name');
       const isToken = getAtPath(mount, 'mountPath') === TOKENS && TOKEN_VOLUME.test(volume);
-      if (isToken) tokens.add(volume);
+      if (isToken) tokenVolumeNames.add(volume);
       return !isToken;
     });
-  filterListField(spec, 'volumes', (volume) => !tokens.has(getStringAtPath(volume, 'name')));
+  filterListField(spec, 'volumes', (volume) => !tokenVolumeNames.has(getStringAtPath(volume, 'name')));
 }
 
 const JOB_LABELS = ['controller-uid', 'job-name'].flatMap((name) => [name, `batch.kubernetes.io/${name}`]);

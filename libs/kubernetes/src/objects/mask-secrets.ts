@@ -10,7 +10,7 @@ import {
   getStringAtPath,
   toJson,
 } from '../json.ts';
-import { getTypeName } from './manifest.ts';
+import { formatKindAndGroup } from './manifest.ts';
 
 /** Fields whose values are secret. */
 const SECRET: Readonly<Record<string, readonly string[]>> = {
@@ -22,8 +22,8 @@ const SECRET: Readonly<Record<string, readonly string[]>> = {
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
 
 /** Whether objects of this type contain secrets that must be masked. */
-export function isSecret({ apiVersion, kind }: ObjectType): boolean {
-  return getOwnProperty(SECRET, getTypeName({ apiVersion, kind })) !== undefined;
+export function typeHasSecretFields({ apiVersion, kind }: ObjectType): boolean {
+  return getOwnProperty(SECRET, formatKindAndGroup({ apiVersion, kind })) !== undefined;
 }
 
 const key = randomBytes(32);
@@ -34,7 +34,7 @@ const key = randomBytes(32);
  * value.
  */
 export function maskSecrets(object: JsonObject): JsonObject {
-  const fields = getOwnProperty(SECRET, getTypeName(object));
+  const fields = getOwnProperty(SECRET, formatKindAndGroup(object));
   if (fields === undefined) return object;
   const qualifiedName = `${getStringAtPath(object, 'metadata', 'namespace')}/${getStringAtPath(object, 'metadata', 'name')}`;
   const maskedObject: Record<string, Json> = { ...object };
@@ -53,15 +53,15 @@ export function maskSecrets(object: JsonObject): JsonObject {
   return maskedObject;
 }
 
-function maskValue(value: Json, place: string): Json {
+function maskValue(value: Json, fieldPath: string): Json {
   if (value === null) return value;
   if (!isObject(value))
     return `masked:${createHmac('sha256', key)
-      .update(`${place}\0${toJson(value)}`)
+      .update(`${fieldPath}\0${toJson(value)}`)
       .digest('hex')
       .slice(0, 12)}`;
   const maskedObject: Record<string, Json> = {};
   for (const [name, child] of Object.entries(value))
-    setField(maskedObject, name, maskValue(child, `${place}/${name}`));
+    setField(maskedObject, name, maskValue(child, `${fieldPath}/${name}`));
   return maskedObject;
 }

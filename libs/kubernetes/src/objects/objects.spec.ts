@@ -1,8 +1,8 @@
 import { parse } from 'yaml';
 import { type JsonObject } from '../json.ts';
 import { compareForApply } from './apply-order.ts';
-import { describeExternalState } from './external-state-warnings.ts';
-import { findRecreator } from './automatically-recreated-objects.ts';
+import { findExternalStateAdvice } from './external-state-warnings.ts';
+import { findRecreatingComponent } from './automatically-recreated-objects.ts';
 import { toManifest } from './manifest.ts';
 import { maskSecrets } from './mask-secrets.ts';
 import { buildNodeCommands } from './node-label-and-taint-commands.ts';
@@ -41,7 +41,7 @@ it.each([
     'the API server',
   ],
 ])('%s %s %s is recreated automatically by %s', (apiVersion, kind, rest, maker) => {
-  expect(findRecreator(object(apiVersion, kind, rest))).toBe(maker);
+  expect(findRecreatingComponent(object(apiVersion, kind, rest))).toBe(maker);
 });
 
 it.each([
@@ -63,14 +63,14 @@ it.each([
     '{ metadata: { name: default, labels: { pod-security.kubernetes.io/enforce: restricted } } }',
   ],
 ])('%s %s %s is not recreated automatically', (apiVersion, kind, rest) => {
-  expect(findRecreator(object(apiVersion, kind, rest))).toBeUndefined();
+  expect(findRecreatingComponent(object(apiVersion, kind, rest))).toBeUndefined();
 });
 
 it.each(['constructor', 'toString', '__proto__', '__defineGetter__'])(
   'the lookup of recreated objects handles a kind named %s',
   (kind) => {
     const odd = object('v1', kind, '{ metadata: { name: a }, data: { a: b } }');
-    expect([findRecreator(odd), describeExternalState(odd), maskSecrets(odd)]).toEqual([
+    expect([findRecreatingComponent(odd), findExternalStateAdvice(odd), maskSecrets(odd)]).toEqual([
       undefined,
       undefined,
       odd,
@@ -200,5 +200,5 @@ it.each([
   ['v1', 'Service', '{ spec: { type: ClusterIP } }', undefined],
   ['v1', 'ConfigMap', '{}', undefined],
 ])('a remark says what to check after restoring %s %s %s', (apiVersion, kind, rest, sentence) => {
-  expect(describeExternalState(object(apiVersion, kind, rest))).toBe(sentence);
+  expect(findExternalStateAdvice(object(apiVersion, kind, rest))).toBe(sentence);
 });

@@ -1,6 +1,6 @@
 import { parse } from 'yaml';
 import { type JsonObject } from '../json.ts';
-import { parseCustomResource } from '../keys/resources.ts';
+import { parseResourceFromCrd } from '../keys/resources.ts';
 import { type Manifest, toManifest } from './manifest.ts';
 
 /** @param apiServices The API services of the object's cluster. An empty list means that they are unknown. */
@@ -131,7 +131,7 @@ describe('a custom resource', () => {
         types: {
           apiServices: new Set(),
           customResources: [
-            parseCustomResource({
+            parseResourceFromCrd({
               spec: {
                 group: 'example.com',
                 names: { plural: 'widgets', kind: 'Widget' },

@@ -1,4 +1,9 @@
-import { type Field, getMessageType, findMessageTypeName, listKindVersions } from '../decode/field-table.ts';
+import {
+  type Field,
+  getMessageType,
+  findMessageTypeName,
+  listApiVersionsOfKind,
+} from '../decode/field-table.ts';
 import { getAtPath, isObject, type Json, type JsonObject, getOwnProperty, getStringAtPath } from '../json.ts';
 import { isBuiltIn, type Resource } from '../keys/resources.ts';
 
@@ -33,7 +38,10 @@ export function toServedVersion(
   if (customResource !== undefined && version !== undefined)
     return convertCustomResource(object, version, customResource);
   const hasStatus = isBuiltIn(version === undefined ? kind : `${kind}.${group}`);
-  return { hasStatus, ...(version === undefined ? { object } : convertBuiltIn(object, group, apiServices)) };
+  return {
+    hasStatus,
+    ...(version === undefined ? { object } : convertBuiltInToServedVersion(object, group, apiServices)),
+  };
 }
 
 function convertCustomResource(
@@ -47,20 +55,20 @@ function convertCustomResource(
     storedVersion?.isServed === true
       ? storedVersion
       : versions.find((each) => each.isServed && each.isStored);
-  const now = servedVersion ?? versions.find(({ isServed }) => isServed);
-  const hasStatus = (now ?? storedVersion)?.hasStatus === true;
-  if (now === undefined || now === storedVersion) return { object, hasStatus };
+  const targetVersion = servedVersion ?? versions.find(({ isServed }) => isServed);
+  const hasStatus = (targetVersion ?? storedVersion)?.hasStatus === true;
+  if (targetVersion === undefined || targetVersion === storedVersion) return { object, hasStatus };
   if (resource.isConverted !== true)
-    return { object: { ...object, apiVersion: `${resource.group}/${now.name}` }, hasStatus };
+    return { object: { ...object, apiVersion: `${resource.group}/${targetVersion.name}` }, hasStatus };
   const name = `${resource.name}.${resource.group}`;
   const patch = `kubectl patch crd ${name} --type json -p '[{"op":"replace","path":"/spec/versions/${versionIndex}/served","value":true}]'`;
-  const isServable = versionIndex >= 0 && /^[a-z0-9.-]+$/.test(name);
+  const canSuggestPatch = versionIndex >= 0 && /^[a-z0-9.-]+$/.test(name);
   return {
     object,
     hasStatus,
     remark:
       `Version ${version} is no longer served, and only the operator of this resource can convert it.` +
-      (isServable ? ` To serve it again until you have applied the object, run: ${patch}` : ''),
+      (canSuggestPatch ? ` To serve it again until you have applied the object, run: ${patch}` : ''),
   };
 }
 
@@ -86,7 +94,7 @@ const STABLE_WITH: Readonly<Record<string, readonly string[]>> = {
   'v1.resource.k8s.io': ['ValidatingAdmissionPolicy', 'ValidatingAdmissionPolicyBinding'],
 };
 
-function convertBuiltIn(
+function convertBuiltInToServedVersion(
   object: JsonObject,
   group: string,
   apiServices: ReadonlySet<string>,
@@ -97,19 +105,19 @@ function convertBuiltIn(
   if (apiVersion === 'apiregistration.k8s.io/v1beta1')
     return { object: { ...object, apiVersion: 'apiregistration.k8s.io/v1' } };
   const versions = [...(getOwnProperty(MOVED_GROUPS, group) ?? []), group]
-    .flatMap((each) => listKindVersions(each, kind))
+    .flatMap((each) => listApiVersionsOfKind(each, kind))
     .sort((a, b) => getVersionRank(a) - getVersionRank(b));
-  const isKnown = apiServices.size > 0;
+  const areServedVersionsKnown = apiServices.size > 0;
   const servedVersions = versions.filter((each) =>
-    isKnown
+    areServedVersionsKnown
       ? apiServices.has(each.split('/').reverse().join('.'))
       : isStable(each) || !versions.some(isStable),
   );
-  const isSurelyStable =
-    !isKnown ||
+  const prefersStableVersion =
+    !areServedVersionsKnown ||
     Object.entries(STABLE_WITH).some(([service, kinds]) => apiServices.has(service) && kinds.includes(kind));
-  if (!isSurelyStable && servedVersions.includes(apiVersion)) return { object };
-  for (const servedVersion of isSurelyStable ? servedVersions : servedVersions.toReversed()) {
+  if (!prefersStableVersion && servedVersions.includes(apiVersion)) return { object };
+  for (const servedVersion of prefersStableVersion ? servedVersions : servedVersions.toReversed()) {
     if (servedVersion === apiVersion) return { object };
     const convertedObject =
       (isStable(servedVersion) ? getOwnProperty(CONVERSIONS, kind)?.(object) : undefined) ?? object;
@@ -118,7 +126,7 @@ function convertBuiltIn(
       return { object: { ...convertedObject, apiVersion: servedVersion } };
   }
   const [newestVersion] = servedVersions;
-  if (newestVersion === undefined && !isKnown) return { object };
+  if (newestVersion === undefined && !areServedVersionsKnown) return { object };
   return {
     object,
     remark:
@@ -206,12 +214,12 @@ function getSpec({ spec }: JsonObject): JsonObject {
 function convertIngressRule(rule: JsonObject): JsonObject {
   const paths = getAtPath(rule, 'http', 'paths');
   if (!Array.isArray(paths)) return rule;
-  const now = (paths as readonly JsonObject[]).map(({ backend, ...path }) => ({
+  const convertedPaths = (paths as readonly JsonObject[]).map(({ backend, ...path }) => ({
     pathType: 'ImplementationSpecific',
     ...path,
     backend: convertIngressBackend(backend!),
   }));
-  return { ...rule, http: { paths: now } };
+  return { ...rule, http: { paths: convertedPaths } };
 }
 
 function convertIngressBackend(backend: Json): Json {

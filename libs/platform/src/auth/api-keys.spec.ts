@@ -1,4 +1,4 @@
-import { configurationFrom } from '../config/load-configuration.ts';
+import { buildConfigurationFromObject } from '../config/load-configuration.ts';
 import { createApiKeyAuthenticator, hashApiKey, newApiKey } from './api-keys.ts';
 
 describe('a new API key', () => {
@@ -7,7 +7,9 @@ describe('a new API key', () => {
     expect(one.token).toMatch(/^ek_ci_[A-Za-z0-9_-]{43}$/);
     expect(newApiKey('ci').token).not.toBe(one.token);
     expect(one.hash).toBe(hashApiKey(one.token));
-    const { api } = configurationFrom({ api: { keys: [{ name: 'ci', role: 'viewer', hash: one.hash }] } });
+    const { api } = buildConfigurationFromObject({
+      api: { keys: [{ name: 'ci', role: 'viewer', hash: one.hash }] },
+    });
     expect(api.keys[0]?.hash).toBe(one.hash);
   });
 

@@ -51,9 +51,9 @@ interface NewApiKey {
  * name identifies the owner. Neither is secret.
  */
 export function newApiKey(name?: string): NewApiKey {
-  const word = name?.replace(/[^A-Za-z0-9]+/g, '-').replace(/^-|-$/g, '') ?? '';
+  const sanitizedName = name?.replace(/[^A-Za-z0-9]+/g, '-').replace(/^-|-$/g, '') ?? '';
   const secret = randomBytes(SECRET_BYTES).toString('base64url');
-  const token = word === '' ? `ek_${secret}` : `ek_${word}_${secret}`;
+  const token = sanitizedName === '' ? `ek_${secret}` : `ek_${sanitizedName}_${secret}`;
   return { token, hash: hashApiKey(token) };
 }
 

@@ -1,9 +1,9 @@
 import { createStoreCheck } from '../service/readiness-checks.ts';
 import { createSecretPathRedactor } from './redact-secret-paths.ts';
-import { configurationFrom } from '../config/load-configuration.ts';
+import { buildConfigurationFromObject } from '../config/load-configuration.ts';
 
 const names = createSecretPathRedactor(
-  configurationFrom({
+  buildConfigurationFromObject({
     secrets: { folder: '/secrets' },
     stores: {
       main: { url: '/backups', writerKeyFile: '/keys/writer' },

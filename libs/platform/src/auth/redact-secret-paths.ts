@@ -3,7 +3,7 @@ import { hasRole } from './authorize.ts';
 import { type Principal } from '../config/principal.ts';
 import { type Configuration } from '../config/configuration.ts';
 import { rebuildOnChange } from '../config/live-configuration.ts';
-import { listWebhookFiles } from '../config/schema/webhooks-schema.ts';
+import { getWebhookFilesBySetting } from '../config/schema/webhooks-schema.ts';
 
 /**
  * Hides the paths of secret files, which reveal how a machine is set up. Errors, jobs and events can contain
@@ -34,14 +34,14 @@ export function createSecretPathRedactor(config: SectionsWithSecrets): FileNames
 }
 
 function buildSecretPathRedactor(config: SectionsWithSecrets): FileNames {
-  const settings = new Map(
+  const settingNamesByPath = new Map(
     listSecretFiles(config).flatMap(([key, file]) => (file === undefined ? [] : [[file, key]])),
   );
   // Match the longest first, because one path may be a prefix of another.
-  const files = [...settings.keys()].sort((a, b) => b.length - a.length).map(escapeSpecialCharacters);
-  const folder = escapeSpecialCharacters(path.join(config.secrets.folder, path.sep));
+  const files = [...settingNamesByPath.keys()].sort((a, b) => b.length - a.length).map(escapeForRegExp);
+  const folder = escapeForRegExp(path.join(config.secrets.folder, path.sep));
   // Registered clusters can name any file in the secrets folder. A quoted path may contain spaces.
-  const names = new RegExp(
+  const secretPathPattern = new RegExp(
     [
       `(${files.join('|') || '(?!)'})(?:/[^\\s'",;:)]+)?`,
       `(?<=')${folder}[^'\n]*(?=')`,
@@ -51,7 +51,10 @@ function buildSecretPathRedactor(config: SectionsWithSecrets): FileNames {
   );
   const redactPaths = (text: string): string =>
     text.includes('/')
-      ? text.replace(names, (_, file) => `[${settings.get(String(file)) ?? 'a file in secrets.folder'}]`)
+      ? text.replace(
+          secretPathPattern,
+          (_, file) => `[${settingNamesByPath.get(String(file)) ?? 'a file in secrets.folder'}]`,
+        )
       : text;
   const redactDeep = <Value>(value: Value): Value => mapStrings(value, redactPaths) as Value;
   return {
@@ -101,7 +104,10 @@ function listSecretFiles({
       ],
     ),
     ...webhooks.flatMap((webhook) =>
-      listSectionFiles(`webhooks.${webhook.name}`, { ...listWebhookFiles(webhook), caFile: webhook.caFile }),
+      listSectionFiles(`webhooks.${webhook.name}`, {
+        ...getWebhookFilesBySetting(webhook),
+        caFile: webhook.caFile,
+      }),
     ),
     ...listSectionFiles('definitions', { ...definitions }),
     ...listSectionFiles('api.openid', { clientSecretFile: api.openid?.clientSecretFile }),
@@ -122,6 +128,6 @@ function mapStrings(value: unknown, clean: (text: string) => string): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, mapStrings(each, clean)]));
 }
 
-function escapeSpecialCharacters(text: string): string {
+function escapeForRegExp(text: string): string {
   return text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
 }

@@ -100,7 +100,7 @@ export function assembleConfiguration(
 type Absolute = (file: string) => string;
 type StoreInFile = FileConfiguration['stores'][string];
 
-function toStoreConfig(name: string, store: StoreInFile, absolute: Absolute): StoreConfig {
+function toStoreConfig(name: string, store: StoreInFile, resolvePath: Absolute): StoreConfig {
   const { url, id, writerKeyFile, maintenanceKeyFile, identityFile, passphraseFile, s3, sftp, azblob } =
     store;
   const { replicateTo, retention, retentionFor = [], maintenance } = store;
@@ -108,15 +108,15 @@ function toStoreConfig(name: string, store: StoreInFile, absolute: Absolute): St
     name,
     // A value without a URL scheme is a local path, and is made absolute.
     url: /^[a-z][a-z0-9+.-]+:/i.test(url)
-      ? withCredentialParameters(url, { sftp, azblob }, absolute)
-      : absolute(url),
+      ? withCredentialParameters(url, { sftp, azblob }, resolvePath)
+      : resolvePath(url),
     kind: detectStoreKind(url)!,
     id,
-    writerKeyFile: mapIfDefined(writerKeyFile, absolute),
-    maintenanceKeyFile: mapIfDefined(maintenanceKeyFile ?? store.keeperKeyFile, absolute),
-    identityFile: mapIfDefined(identityFile, absolute),
-    passphraseFile: mapIfDefined(passphraseFile, absolute),
-    s3: mapIfDefined(s3, (each) => toS3Credentials(each, absolute)),
+    writerKeyFile: mapIfDefined(writerKeyFile, resolvePath),
+    maintenanceKeyFile: mapIfDefined(maintenanceKeyFile ?? store.keeperKeyFile, resolvePath),
+    identityFile: mapIfDefined(identityFile, resolvePath),
+    passphraseFile: mapIfDefined(passphraseFile, resolvePath),
+    s3: mapIfDefined(s3, (each) => toS3Credentials(each, resolvePath)),
     replicateTo: replicateTo ?? [],
     retention: mapIfDefined(retention, toRulesOrKeepAll),
     massDeletion: store.massDeletion,
@@ -146,7 +146,7 @@ export function toRetentionRules({
   return { last, hourly, daily, weekly, monthly, yearly, within: keepWithin, timeZone };
 }
 
-function toS3Credentials(s3: NonNullable<StoreInFile['s3']>, absolute: Absolute): StoreConfig['s3'] {
+function toS3Credentials(s3: NonNullable<StoreInFile['s3']>, resolvePath: Absolute): StoreConfig['s3'] {
   if (s3.accessKeyIdFile === undefined) {
     return {
       from: 'environment',
@@ -157,9 +157,9 @@ function toS3Credentials(s3: NonNullable<StoreInFile['s3']>, absolute: Absolute)
   }
   return {
     from: 'files',
-    accessKeyId: absolute(s3.accessKeyIdFile),
-    secretAccessKey: absolute(s3.secretAccessKeyFile!),
-    sessionToken: mapIfDefined(s3.sessionTokenFile, absolute),
+    accessKeyId: resolvePath(s3.accessKeyIdFile),
+    secretAccessKey: resolvePath(s3.secretAccessKeyFile!),
+    sessionToken: mapIfDefined(s3.sessionTokenFile, resolvePath),
   };
 }
 
@@ -167,17 +167,17 @@ function toS3Credentials(s3: NonNullable<StoreInFile['s3']>, absolute: Absolute)
 function withCredentialParameters(
   url: string,
   { sftp = {}, azblob = {} }: Pick<StoreInFile, 'sftp' | 'azblob'>,
-  absolute: Absolute,
+  resolvePath: Absolute,
 ): string {
   const credentialParameters = {
-    identity: mapIfDefined(sftp.identityFile, absolute),
-    'passphrase-file': mapIfDefined(sftp.passphraseFile, absolute),
-    'password-file': mapIfDefined(sftp.passwordFile, absolute),
-    'known-hosts': mapIfDefined(sftp.knownHostsFile, absolute),
+    identity: mapIfDefined(sftp.identityFile, resolvePath),
+    'passphrase-file': mapIfDefined(sftp.passphraseFile, resolvePath),
+    'password-file': mapIfDefined(sftp.passwordFile, resolvePath),
+    'known-hosts': mapIfDefined(sftp.knownHostsFile, resolvePath),
     fingerprint: sftp.fingerprint,
-    'account-key-file': mapIfDefined(azblob.accountKeyFile, absolute),
-    'sas-token-file': mapIfDefined(azblob.sasTokenFile, absolute),
-    'connection-string-file': mapIfDefined(azblob.connectionStringFile, absolute),
+    'account-key-file': mapIfDefined(azblob.accountKeyFile, resolvePath),
+    'sas-token-file': mapIfDefined(azblob.sasTokenFile, resolvePath),
+    'connection-string-file': mapIfDefined(azblob.connectionStringFile, resolvePath),
   };
   const parameters = Object.entries(credentialParameters).flatMap(([name, value]) =>
     value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`],
@@ -189,7 +189,7 @@ function withCredentialParameters(
 function toClusterDefinition(
   name: string,
   cluster: FileConfiguration['clusters'][string],
-  absolute: Absolute,
+  resolvePath: Absolute,
 ): ClusterDefinition {
   const { tls, auth, schedule, objective, follow, fullEvery } = cluster;
   return {
@@ -197,10 +197,10 @@ function toClusterDefinition(
     store: cluster.store,
     endpoints: cluster.endpoints,
     onlyEndpoints: cluster.onlyEndpoints,
-    tls: mapIfDefined(tls, (each) => resolveTlsPaths(each, absolute)),
+    tls: mapIfDefined(tls, (each) => resolveTlsPaths(each, resolvePath)),
     auth: mapIfDefined(auth, ({ user, passwordFile, passwordEnv }) => ({
       user,
-      passwordFile: mapIfDefined(passwordFile, absolute),
+      passwordFile: mapIfDefined(passwordFile, resolvePath),
       passwordEnv,
     })),
     schedule: mapIfDefined(schedule, ({ cron, timeZone, jitter, paused }) => ({
@@ -215,8 +215,8 @@ function toClusterDefinition(
     proof: cluster.proof,
     requireProof: cluster.requireProof,
     fullEverySeconds: mapIfDefined(fullEvery, (ms) => Math.round(ms / 1000)),
-    attach: cluster.attach?.map(absolute),
-    hostFiles: mapIfDefined(cluster.hostFiles, absolute),
+    attach: cluster.attach?.map(resolvePath),
+    hostFiles: mapIfDefined(cluster.hostFiles, resolvePath),
     retention: mapIfDefined(cluster.retention, toRulesOrKeepAll),
     origin: 'configuration',
   };
@@ -230,12 +230,12 @@ function resolveTlsPaths(
     serverName,
     insecureSkipVerify,
   }: NonNullable<FileConfiguration['redis']['tls']>,
-  absolute: Absolute,
+  resolvePath: Absolute,
 ): ClusterTls {
   return {
-    caFile: mapIfDefined(caFile, absolute),
-    certFile: mapIfDefined(certFile, absolute),
-    keyFile: mapIfDefined(keyFile, absolute),
+    caFile: mapIfDefined(caFile, resolvePath),
+    certFile: mapIfDefined(certFile, resolvePath),
+    keyFile: mapIfDefined(keyFile, resolvePath),
     serverName,
     insecureSkipVerify,
   };
@@ -245,16 +245,16 @@ const DEFAULT_PER_BACKUP = 64 * 2 ** 20;
 
 function resolveLimits(
   limits: FileConfiguration['limits'],
-  stores: number,
-  absolute: Absolute,
+  storeCount: number,
+  resolvePath: Absolute,
 ): LimitsConfig {
-  const perStore = limits.stagingBytesPerStore ?? Math.floor(limits.stagingBytes / Math.max(1, stores));
+  const perStore = limits.stagingBytesPerStore ?? Math.floor(limits.stagingBytes / Math.max(1, storeCount));
   return {
     ...limits,
     stagingBytesPerStore: perStore,
     stagingBytesPerBackup: limits.stagingBytesPerBackup ?? Math.min(DEFAULT_PER_BACKUP, perStore),
-    spoolFolder: mapIfDefined(limits.spoolFolder, absolute),
-    cacheFolder: mapIfDefined(limits.cacheFolder, absolute),
+    spoolFolder: mapIfDefined(limits.spoolFolder, resolvePath),
+    cacheFolder: mapIfDefined(limits.cacheFolder, resolvePath),
   };
 }
 

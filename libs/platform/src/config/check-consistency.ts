@@ -9,7 +9,7 @@ import { isInsideFolder } from './file-paths.ts';
 import { type Finding } from './problems/validation-messages.ts';
 import { type FileConfiguration } from './schema/file-schema.ts';
 import { type RetentionInFile } from './schema/retention-schema.ts';
-import { findWebhookMistakes, listWebhookFiles } from './schema/webhooks-schema.ts';
+import { findWebhookMistakes, getWebhookFilesBySetting } from './schema/webhooks-schema.ts';
 import { listRoles } from './principal.ts';
 
 /** The sections that passed their own schema validation. */
@@ -33,22 +33,22 @@ export function checkConsistency(
   const storeNames = Object.keys(stores);
   return [
     ...checkRedis(validSections),
-    ...checkStores(validSections),
+    ...checkDuplicateStoreUrls(validSections),
     ...checkStoreCredentials(validSections),
     ...checkReplication(validSections, storeNames),
     ...checkSourcesNotInColdStorage(validSections),
-    ...checkClusterStores(clusters, storeNames),
+    ...checkClusterStoresExist(clusters, storeNames),
     ...checkClusters(validSections),
-    ...checkLimits(validSections, storeNames.length),
-    ...checkWorkers(validSections, storeNames),
-    ...checkFormerNames(validSections),
-    ...checkRequiredStores(validSections, storeNames),
+    ...checkStagingLimits(validSections, storeNames.length),
+    ...checkWorkerStoresExist(validSections, storeNames),
+    ...checkDeprecatedNameConflicts(validSections),
+    ...checkRequiredStoresExist(validSections, storeNames),
     ...checkDuplicateNames(validSections),
     ...checkWebhooks(validSections),
     ...checkReaderRestrictions(validSections),
-    ...checkOpenId(validSections),
+    ...checkOpenIdHasPublicUrl(validSections),
     ...checkSecretsOutsideSharedFolder(validSections, folder),
-    ...checkControllerRules(validSections),
+    ...checkControllerRuleClusters(validSections),
   ];
 }
 
@@ -79,7 +79,7 @@ function checkCertificateKeyPair(
     : [{ path, message: 'needs both certFile and keyFile, or neither.' }];
 }
 
-function checkStores({ stores = {} }: ValidSections): Finding[] {
+function checkDuplicateStoreUrls({ stores = {} }: ValidSections): Finding[] {
   const storeByUrl = new Map<string, string>();
   return Object.entries(stores).flatMap(([name, { url }]) => {
     const otherStore = storeByUrl.get(url);
@@ -115,14 +115,17 @@ function checkStoreCredentials({ stores = {} }: ValidSections): Finding[] {
       });
     }
     if (s3 === undefined) return findings;
-    const files = S3_KEYS.filter((key) => s3[`${key}File`] !== undefined).length;
-    const variables = S3_KEYS.filter((key) => s3[`${key}Env`] !== undefined).length;
-    if (!(files === 2 && variables === 0) && !(files === 0 && variables === 2)) {
+    const fileSettingCount = S3_KEYS.filter((key) => s3[`${key}File`] !== undefined).length;
+    const envSettingCount = S3_KEYS.filter((key) => s3[`${key}Env`] !== undefined).length;
+    if (
+      !(fileSettingCount === 2 && envSettingCount === 0) &&
+      !(fileSettingCount === 0 && envSettingCount === 2)
+    ) {
       findings.push({
         path: buildSettingPath('s3'),
         message: 'needs accessKeyIdFile and secretAccessKeyFile, or accessKeyIdEnv and secretAccessKeyEnv.',
       });
-    } else if ((files === 2 ? s3.sessionTokenEnv : s3.sessionTokenFile) !== undefined) {
+    } else if ((fileSettingCount === 2 ? s3.sessionTokenEnv : s3.sessionTokenFile) !== undefined) {
       findings.push({
         path: buildSettingPath('s3'),
         message:
@@ -167,7 +170,7 @@ function checkSourcesNotInColdStorage({ stores = {} }: ValidSections): Finding[]
   });
 }
 
-function checkClusterStores(clusters: RawEntries, stores: readonly string[]): Finding[] {
+function checkClusterStoresExist(clusters: RawEntries, stores: readonly string[]): Finding[] {
   return Object.entries(clusters).flatMap(([name, cluster]) => {
     const store =
       typeof cluster === 'object' && cluster !== null && 'store' in cluster ? cluster.store : undefined;
@@ -204,7 +207,7 @@ function checkClusters({ clusters = {} }: ValidSections): Finding[] {
  * Finds retention policies that keep nothing, which would leave only the newest snapshot. Earlier releases
  * accepted a zero `keepWithin`, so a service with one still starts, and keeps everything.
  */
-export function checkRetention({
+export function findPoliciesThatKeepNothing({
   stores = {},
   clusters = {},
 }: ValidSections): (Finding & { readonly isTolerated: boolean })[] {
@@ -229,13 +232,13 @@ export function checkRetention({
   );
 }
 
-function checkLimits({ limits }: ValidSections, count: number): Finding[] {
+function checkStagingLimits({ limits }: ValidSections, storeCount: number): Finding[] {
   if (limits === undefined) return [];
   const { stagingBytes: total, stagingBytesPerStore: perStore, stagingBytesPerBackup: perBackup } = limits;
   const findings: Finding[] = [];
-  const buildExceedsLimitFinding = (key: string, than: string): Finding => ({
+  const buildExceedsLimitFinding = (key: string, exceededSetting: string): Finding => ({
     path: ['limits', key],
-    message: `is more than ${than}: the limit per backup must not exceed the limit per store, and neither may exceed the total.`,
+    message: `is more than ${exceededSetting}: the limit per backup must not exceed the limit per store, and neither may exceed the total.`,
   });
   if (perStore !== undefined && perStore > total)
     findings.push(buildExceedsLimitFinding('stagingBytesPerStore', 'limits.stagingBytes'));
@@ -244,17 +247,22 @@ function checkLimits({ limits }: ValidSections, count: number): Finding[] {
   else if (perBackup !== undefined && perStore !== undefined && perBackup > perStore) {
     findings.push(buildExceedsLimitFinding('stagingBytesPerBackup', 'limits.stagingBytesPerStore'));
   }
-  const share = Math.floor(total / Math.max(1, count));
+  const defaultBytesPerStore = Math.floor(total / Math.max(1, storeCount));
   const minShare = perBackup ?? LEAST_SHARE;
-  if (perStore === undefined && perBackup !== undefined && perBackup <= total && perBackup > share) {
+  if (
+    perStore === undefined &&
+    perBackup !== undefined &&
+    perBackup <= total &&
+    perBackup > defaultBytesPerStore
+  ) {
     findings.push({
       path: ['limits', 'stagingBytesPerBackup'],
-      message: `is more than limits.stagingBytes divided by the ${count} stores: raise limits.stagingBytes to ${formatMebibytes(minShare * count)}, or set limits.stagingBytesPerStore.`,
+      message: `is more than limits.stagingBytes divided by the ${storeCount} stores: raise limits.stagingBytes to ${formatMebibytes(minShare * storeCount)}, or set limits.stagingBytesPerStore.`,
     });
-  } else if (perStore === undefined && share < LEAST_SHARE) {
+  } else if (perStore === undefined && defaultBytesPerStore < LEAST_SHARE) {
     findings.push({
       path: ['limits', 'stagingBytes'],
-      message: `is too little for ${count} stores, each of which needs 32MiB: raise it to ${formatMebibytes(LEAST_SHARE * count)}, or set limits.stagingBytesPerStore.`,
+      message: `is too little for ${storeCount} stores, each of which needs 32MiB: raise it to ${formatMebibytes(LEAST_SHARE * storeCount)}, or set limits.stagingBytesPerStore.`,
     });
   }
   if (limits.stagingExpiry <= limits.storeOutage) {
@@ -272,7 +280,7 @@ function formatMebibytes(bytes: number): string {
   return `${Math.ceil(bytes / 2 ** 20)}MiB`;
 }
 
-function checkWorkers({ workers }: ValidSections, stores: readonly string[]): Finding[] {
+function checkWorkerStoresExist({ workers }: ValidSections, stores: readonly string[]): Finding[] {
   if (workers === undefined) return [];
   return (['snapshot', 'storage', 'maintenance', 'keeper', 'drill'] as const).flatMap((kind) =>
     (workers[kind].stores ?? []).flatMap((store, index) =>
@@ -284,7 +292,7 @@ function checkWorkers({ workers }: ValidSections, stores: readonly string[]): Fi
 }
 
 /** A setting is refused if it is given under both its name and its former name. */
-function checkFormerNames({ workers, stores = {} }: ValidSections): Finding[] {
+function checkDeprecatedNameConflicts({ workers, stores = {} }: ValidSections): Finding[] {
   const buildConflictFindings = (formerPath: Finding['path'], name: string): Finding[] => [
     { path: formerPath, message: `is the former name of ${name}: give only one of them.` },
   ];
@@ -304,7 +312,7 @@ function checkFormerNames({ workers, stores = {} }: ValidSections): Finding[] {
  * Checks the cluster names in controller rules. Store names are left to the API, because the controller may
  * have its own file.
  */
-function checkControllerRules({ controller }: ValidSections): Finding[] {
+function checkControllerRuleClusters({ controller }: ValidSections): Finding[] {
   const knownClusters = Object.keys(controller?.clusters ?? {});
   return (controller?.rules ?? []).flatMap(({ clusters = [] }, rule) =>
     clusters.flatMap((cluster, index) =>
@@ -320,7 +328,7 @@ function checkControllerRules({ controller }: ValidSections): Finding[] {
   );
 }
 
-function checkRequiredStores({ ops }: ValidSections, stores: readonly string[]): Finding[] {
+function checkRequiredStoresExist({ ops }: ValidSections, stores: readonly string[]): Finding[] {
   return (ops?.requiredStores ?? []).flatMap((store, index) =>
     stores.includes(store)
       ? []
@@ -385,7 +393,7 @@ function checkReaderRestrictions({ api }: ValidSections): Finding[] {
   );
 }
 
-function checkOpenId({ api }: ValidSections): Finding[] {
+function checkOpenIdHasPublicUrl({ api }: ValidSections): Finding[] {
   if (api?.openid === undefined || api.publicUrl !== undefined) return [];
   const message = 'needs api.publicUrl: the provider redirects users there, to /v1/session/openid/callback.';
   return [{ path: ['api', 'openid'], message }];
@@ -425,7 +433,7 @@ function checkSecretsOutsideSharedFolder(
       ].map(([kind, key, file]): (typeof files)[number] => [['stores', name, kind, key], file]),
     ),
     ...webhooks.flatMap((webhook, index) =>
-      Object.entries(listWebhookFiles(webhook)).map(([key, file]): (typeof files)[number] => [
+      Object.entries(getWebhookFilesBySetting(webhook)).map(([key, file]): (typeof files)[number] => [
         ['webhooks', index, ...key.split('.')],
         file,
       ]),

@@ -96,6 +96,8 @@ export function findLookAlikeNames(names: readonly string[]): string[][] {
 export const TARGET_UID = 'etcd-kloset.io/target-uid';
 
 /** Whether two sets of labels, of clusters or of snapshots, come from different BackupTargets. */
-export function haveDifferentTargets(...labelSets: readonly Readonly<Record<string, string>>[]): boolean {
+export function haveDifferentBackupTargets(
+  ...labelSets: readonly Readonly<Record<string, string>>[]
+): boolean {
   return new Set(labelSets.flatMap((labels) => labels[TARGET_UID] ?? [])).size > 1;
 }

@@ -94,7 +94,7 @@ export type ApiKeyConfig = File['api']['keys'][number];
 export type WebhookConfig = File['webhooks'][number];
 
 /** The configuration as it may be logged: without passwords, tokens and hashes. */
-export function describeConfiguration(config: Configuration): Record<string, unknown> {
+export function redactConfigurationForLog(config: Configuration): Record<string, unknown> {
   return {
     ...config,
     redis: { ...config.redis, url: redactUrl(config.redis.url) },

@@ -1,4 +1,4 @@
-import { isEndpointPattern, parseEndpoint } from '@etcd-kloset/etcd';
+import { isValidEndpointPattern, parseEndpoint } from '@etcd-kloset/etcd';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { clusterName, storeName } from '@etcd-kloset/jobs/internal';
 import * as z from 'zod';
@@ -31,7 +31,10 @@ export const endpointSchema = z
 export const ENDPOINT_PATTERN_RULE =
   'is not a host name (such as *.shop.svc), an IP address or a CIDR range, with an optional :PORT';
 
-export const endpointPatternSchema = z.string().max(300).refine(isEndpointPattern, ENDPOINT_PATTERN_RULE);
+export const endpointPatternSchema = z
+  .string()
+  .max(300)
+  .refine(isValidEndpointPattern, ENDPOINT_PATTERN_RULE);
 
 export const cronSchema = z
   .string()
@@ -153,8 +156,8 @@ function findEndpointProblem(endpoint: string): string | undefined {
     if (!isKlosetError(error)) throw error;
     // The advice may echo the endpoint, which may contain a password.
     const { advice = '' } = error;
-    const isTelling = advice.includes(endpoint.replaceAll(/^[\s"']+|[\s"'/]+$/g, ''));
-    return `is not an endpoint of etcd. ${isTelling ? 'Write host:port, http://host:port or https://host:port.' : advice}`.trim();
+    const adviceRevealsEndpoint = advice.includes(endpoint.replaceAll(/^[\s"']+|[\s"'/]+$/g, ''));
+    return `is not an endpoint of etcd. ${adviceRevealsEndpoint ? 'Write host:port, http://host:port or https://host:port.' : advice}`.trim();
   }
 }
 

@@ -1,5 +1,5 @@
 import { type Configuration } from './configuration.ts';
-import { configurationFrom } from './load-configuration.ts';
+import { buildConfigurationFromObject } from './load-configuration.ts';
 import { type ConfigurationInput } from './schema/file-schema.ts';
 import { type Environment } from './source/variables.ts';
 
@@ -8,7 +8,7 @@ const VARIABLE = 'ETCD_KLOSET_WORKERS_MAINTENANCE_STORES';
 const FORMER_VARIABLE = 'ETCD_KLOSET_WORKERS_KEEPER_STORES';
 
 function load(input: ConfigurationInput, environment: Environment = {}): Configuration {
-  return configurationFrom({ stores, ...input }, { environment, folder: '/etc' });
+  return buildConfigurationFromObject({ stores, ...input }, { environment, folder: '/etc' });
 }
 
 describe('the settings of the maintenance worker', () => {

@@ -67,12 +67,12 @@ export class LiveConfiguration {
       this.#current = nextSettings;
       for (const listener of this.#listeners) listener(previousSettings, nextSettings);
     }
-    const needsRestart = (Object.keys(next) as (keyof Configuration)[]).filter(
+    const sectionsNeedingRestart = (Object.keys(next) as (keyof Configuration)[]).filter(
       (key) =>
         !NOT_SETTINGS.includes(key) &&
-        !isDeepStrictEqual(getFixedPart(next, key), getFixedPart(this.view, key)),
+        !isDeepStrictEqual(getSectionForRestartCheck(next, key), getSectionForRestartCheck(this.view, key)),
     );
-    return { changed: hasChanged, needsRestart };
+    return { changed: hasChanged, needsRestart: sectionsNeedingRestart };
   }
 
   /** @returns a function that removes the listener */
@@ -83,7 +83,7 @@ export class LiveConfiguration {
 }
 
 /** The credentials in `redis.urlFile` are read for every connection, so they need no restart. */
-function getFixedPart(config: Configuration, key: keyof Configuration): unknown {
+function getSectionForRestartCheck(config: Configuration, key: keyof Configuration): unknown {
   const { redis } = config;
   return key === 'redis' && redis.urlFile !== undefined
     ? { ...redis, url: describeRedis(redis.url) }

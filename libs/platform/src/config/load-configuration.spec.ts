@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
-import { configurationFrom, loadConfiguration } from './load-configuration.ts';
+import { buildConfigurationFromObject, loadConfiguration } from './load-configuration.ts';
 import { ConfigurationFolder } from './spec-support/configuration-folder.ts';
 
 let folder: ConfigurationFolder;
@@ -13,7 +13,7 @@ const MiB = 2 ** 20;
 
 describe('a configuration', () => {
   it('without a file has a default for everything', () => {
-    expect(configurationFrom({})).toEqual({
+    expect(buildConfigurationFromObject({})).toEqual({
       file: undefined,
       isFileEmpty: false,
       unknownVariables: [],
@@ -138,7 +138,7 @@ clusters:
     const stores = Object.fromEntries(
       Array.from({ length: 8 }, (_, index) => [`s${index}`, { url: `/srv/${index}` }]),
     );
-    const { limits } = configurationFrom({ stores });
+    const { limits } = buildConfigurationFromObject({ stores });
     expect(limits.stagingBytesPerStore).toBe(32 * MiB);
     expect(limits.stagingBytesPerBackup).toBe(32 * MiB);
   });
@@ -192,7 +192,7 @@ replication: { lagAfter: 1h30m }
   });
 
   it('finds no store or cluster under the name of an object property', () => {
-    const { stores, clusters } = configurationFrom({ stores: { constructor: { url: '/a' } } });
+    const { stores, clusters } = buildConfigurationFromObject({ stores: { constructor: { url: '/a' } } });
     expect(stores['constructor']?.name).toBe('constructor');
     expect('toString' in stores).toBe(false);
     expect('constructor' in clusters).toBe(false);

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { decodeText, isKlosetError, withoutLineEnding } from '@etcd-kloset/errors';
 import { invalidConfigurationError, PlatformError, type Problem } from '../errors.ts';
 import { assembleConfiguration } from './assemble.ts';
-import { checkConsistency, checkRetention, type ValidSections } from './check-consistency.ts';
+import { checkConsistency, findPoliciesThatKeepNothing, type ValidSections } from './check-consistency.ts';
 import { type Configuration, type RedisConfig } from './configuration.ts';
 import { configurationJsonSchema, knownKeys, formatPath } from './json-schema.ts';
 import { type Finding, toFindings } from './problems/validation-messages.ts';
@@ -43,7 +43,7 @@ export function loadConfiguration(
     file ??
     (fileFromEnvironment === '' ? undefined : fileFromEnvironment) ??
     USUAL_FILES.find((each) => existsSync(each));
-  if (chosenFile === undefined) return configurationFrom({}, { environment });
+  if (chosenFile === undefined) return buildConfigurationFromObject({}, { environment });
   const absolutePath = path.resolve(chosenFile);
   const text = readConfigurationText(absolutePath);
   const source = parseYamlSource(text, createVariableLookup(environment));
@@ -65,7 +65,7 @@ interface ConfigurationFromOptions {
 }
 
 /** Builds a configuration from an object instead of a file. @throws PlatformError `config.invalid` */
-export function configurationFrom(
+export function buildConfigurationFromObject(
   input: ConfigurationInput,
   { environment = {}, folder = process.cwd() }: ConfigurationFromOptions = {},
 ): Configuration {
@@ -93,7 +93,7 @@ function validateAndAssemble(
   const { value, setBy } = withEnvironmentOverrides(withoutEmptySections(input), settings, environment);
   const parseResult = fileSchema.safeParse(value);
   const validSections = parseValidSections(value);
-  const retention = checkRetention(validSections);
+  const retentionFindings = findPoliciesThatKeepNothing(validSections);
   const findings: Finding[] = [
     ...toFindings(parseResult.error?.issues ?? [], value, (at) => knownKeys(schema, at)),
     ...checkConsistency(validSections, {
@@ -101,7 +101,7 @@ function validateAndAssemble(
       stores: getSection(value, 'stores'),
       clusters: getSection(value, 'clusters'),
     }),
-    ...retention.filter(({ isTolerated }) => !isTolerated),
+    ...retentionFindings.filter(({ isTolerated }) => !isTolerated),
   ];
   const redis = resolveRedisUrl(
     parseResult.data?.redis,
@@ -109,14 +109,14 @@ function validateAndAssemble(
     folder,
   );
   if ('message' in redis) findings.push(redis);
-  const toleratedProblems = retention
+  const toleratedProblems = retentionFindings
     .filter(({ isTolerated }) => isTolerated)
-    .map((finding) => locateFinding(finding, source, setBy));
+    .map((finding) => addSourceLocationToFinding(finding, source, setBy));
   const variableProblems = source?.variables ?? [];
   const problems = [
     ...variableProblems,
     ...findings
-      .map((finding) => locateFinding(finding, source, setBy))
+      .map((finding) => addSourceLocationToFinding(finding, source, setBy))
       // A missing variable is reported once, without the follow-up error about its empty value.
       .filter((problem) => !variableProblems.some(({ path: at }) => at === problem.path)),
   ];
@@ -197,10 +197,10 @@ function getSection(
 /** The Redis URL, or a finding about the file that should contain it. */
 function resolveRedisUrl(
   redis: FileConfiguration['redis'] | undefined,
-  isOfEnvironment: boolean,
+  isSetByEnvironment: boolean,
   folder: string,
 ): Pick<RedisConfig, 'url' | 'urlFile' | 'source'> | Finding {
-  const source = isOfEnvironment ? 'environment' : 'configuration';
+  const source = isSetByEnvironment ? 'environment' : 'configuration';
   if (redis?.url !== undefined) return { url: redis.url, source };
   if (redis?.urlFile === undefined) return { url: DEFAULT_REDIS, source: 'default' };
   const settingPath = ['redis', 'urlFile'];
@@ -221,7 +221,7 @@ function resolveRedisUrl(
   }
 }
 
-function locateFinding(
+function addSourceLocationToFinding(
   { path: at, message }: Finding,
   source: Source | undefined,
   setBy: ReadonlyMap<string, string>,

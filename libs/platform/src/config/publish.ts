@@ -55,7 +55,7 @@ function formatKeyTables(): string {
         .filter((row) => row.schema.deprecated !== true)
         .map(
           ({ path, schema: key, isRequired }) =>
-            `| \`${path}\` | ${describeType(key)} | ${isRequired ? 'required' : describeDefault(key)} | ${escapeSpecialCharacters(key.description ?? '')} | ${formatVariableCell(variables.get(path))} |`,
+            `| \`${path}\` | ${describeType(key)} | ${isRequired ? 'required' : describeDefault(key)} | ${escapeMarkdownTableCell(key.description ?? '')} | ${formatVariableCell(variables.get(path))} |`,
         );
       return [
         `### \`${section}\``,
@@ -114,7 +114,7 @@ function describeDefault({ default: fallback }: JsonSchema): string {
   return `\`${typeof fallback === 'string' ? fallback : JSON.stringify(fallback)}\``;
 }
 
-function escapeSpecialCharacters(text: string): string {
+function escapeMarkdownTableCell(text: string): string {
   return text.replaceAll('|', '\\|');
 }
 

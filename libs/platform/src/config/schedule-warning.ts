@@ -12,7 +12,7 @@ const RUNS_CHECKED = 130;
  * A warning if the schedule alone cannot meet the cluster's RPO. It is no error, because other programs may back the cluster
  * up too.
  */
-export function findScheduleWarning(
+export function findScheduleMissesRpoWarning(
   { schedule, objectiveSeconds }: Pick<ClusterDefinition, 'schedule' | 'objectiveSeconds'>,
   now = new Date(),
 ): string | undefined {

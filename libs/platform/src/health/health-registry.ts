@@ -59,8 +59,8 @@ async function buildReport(checks: ReadonlyMap<string, Registered>): Promise<Hea
       return [name, { critical, ...(critical ? await pendingReport : last()) }] as const;
     }),
   );
-  const isBad = reports.some(([, { status, critical }]) => critical && status === 'failed');
-  return { status: isBad ? 'failed' : 'ok', checks: Object.fromEntries(reports) };
+  const hasCriticalFailure = reports.some(([, { status, critical }]) => critical && status === 'failed');
+  return { status: hasCriticalFailure ? 'failed' : 'ok', checks: Object.fromEntries(reports) };
 }
 
 interface CheckOptions {
@@ -86,13 +86,13 @@ interface CheckReport {
 
 const TIMEOUT_MS = 3000;
 
-const FRESH_MS = 2000;
+const RESULT_CACHE_MS = 2000;
 
 /** Wraps a check so that concurrent callers share one run and its result is cached briefly. */
 function createCachedCheck(
   name: string,
   check: HealthCheck,
-  { timeoutMs = TIMEOUT_MS, freshMs = FRESH_MS }: CheckOptions,
+  { timeoutMs = TIMEOUT_MS, freshMs = RESULT_CACHE_MS }: CheckOptions,
 ): { look: () => Promise<CheckReport>; last: () => CheckReport } {
   let runningCheck: Promise<CheckReport> | undefined;
   let lastReport: CheckReport = { status: 'unknown' };

@@ -46,7 +46,7 @@ interface LoggerOptions {
  * `trace_id` and `span_id` of the active span, and the caller's fields.
  */
 export function createLogger({ service, level = 'info', destination }: LoggerOptions): Logger {
-  const lines = pino(
+  const pinoLogger = pino(
     {
       level,
       base: { service },
@@ -60,7 +60,7 @@ export function createLogger({ service, level = 'info', destination }: LoggerOpt
           : pino.destination({ dest: 1, sync: true })),
     ),
   );
-  return wrapPino(lines, {});
+  return wrapPino(pinoLogger, {});
 }
 
 /** Escapes the terminal control characters that JSON leaves unescaped. */
@@ -68,10 +68,10 @@ function escapeControlCharacters(destination: DestinationStream): DestinationStr
   return { write: (line) => destination.write(printable(line)) };
 }
 
-function wrapPino(lines: pino.Logger, boundFields: LogFields): Logger {
+function wrapPino(pinoLogger: pino.Logger, boundFields: LogFields): Logger {
   const createLevelWriter = (level: LogLevel) => (message: string, fields?: LogFields) => {
-    if (!lines.isLevelEnabled(level)) return;
-    lines[level](
+    if (!pinoLogger.isLevelEnabled(level)) return;
+    pinoLogger[level](
       buildLineFields({ ...contextFields.getStore(), ...boundFields, ...fields }),
       withoutSecrets(message),
     );
@@ -81,7 +81,7 @@ function wrapPino(lines: pino.Logger, boundFields: LogFields): Logger {
     info: createLevelWriter('info'),
     warn: createLevelWriter('warn'),
     error: createLevelWriter('error'),
-    with: (fields) => wrapPino(lines, { ...boundFields, ...fields }),
+    with: (fields) => wrapPino(pinoLogger, { ...boundFields, ...fields }),
   };
 }
 
@@ -122,14 +122,14 @@ export function createTerminalLogStream(output: { write(text: string): unknown }
 
 function formatTerminalLine(line: string): string {
   const { level, time, service, msg, error, ...fields } = JSON.parse(line) as Record<string, unknown>;
-  const clock = String(time).slice(11, 19);
-  const facts = Object.entries(fields)
+  const timeOfDay = String(time).slice(11, 19);
+  const formattedFields = Object.entries(fields)
     .filter(([name]) => name !== 'trace_id' && name !== 'span_id')
     .map(
       ([name, value]) =>
         ` ${name}=${typeof value === 'string' && !value.includes('\n') ? value : JSON.stringify(value)}`,
     );
-  const head = `${clock} ${String(level).padEnd(5)} ${String(service)}: ${String(msg)}${facts.join('')}\n`;
+  const head = `${timeOfDay} ${String(level).padEnd(5)} ${String(service)}: ${String(msg)}${formattedFields.join('')}\n`;
   return head + formatTerminalError(error);
 }
 

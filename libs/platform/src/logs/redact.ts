@@ -2,7 +2,7 @@ const MAX_DEPTH = 8;
 
 const MAX_ENTRIES = 100;
 
-const LONGEST = 8192;
+const MAX_TEXT_LENGTH = 8192;
 
 /**
  * A copy of a value that is safe to log. Fields with secret names and strings that look like secrets are
@@ -57,9 +57,9 @@ function redactChildren(value: object, depth: number, ancestors: Set<object>): u
 }
 
 function truncateText(text: string): string {
-  return text.length <= LONGEST
+  return text.length <= MAX_TEXT_LENGTH
     ? text
-    : `${text.slice(0, LONGEST)}… [${text.length - LONGEST} more characters]`;
+    : `${text.slice(0, MAX_TEXT_LENGTH)}… [${text.length - MAX_TEXT_LENGTH} more characters]`;
 }
 
 /** The entries of an object, including an error's non-enumerable name, message and cause. */
@@ -84,10 +84,10 @@ const SECRET =
 const KEY = /(^|[^a-z])keys?$|Keys?$/;
 
 /** Names that only refer to a secret, such as `passwordFile`. */
-const REFERENCE = /(File|Folder|Path|Env|Name|Id)$|_(file|folder|path|env|name|id)$/;
+const SECRET_REFERENCE_NAME = /(File|Folder|Path|Env|Name|Id)$|_(file|folder|path|env|name|id)$/;
 
 function isSecretName(name: string, value: unknown): boolean {
-  if (REFERENCE.test(name)) return false;
+  if (SECRET_REFERENCE_NAME.test(name)) return false;
   if (SECRET.test(name)) return typeof value !== 'boolean';
   return KEY.test(name) && typeof value !== 'number' && typeof value !== 'boolean';
 }
@@ -96,7 +96,7 @@ function isSecretName(name: string, value: unknown): boolean {
  * Patterns of secrets in any text. The first capture group is kept. Each pattern runs in linear time, because
  * texts can be long.
  */
-const FORMATS: readonly RegExp[] = [
+const SECRET_PATTERNS: readonly RegExp[] = [
   // Age identities, writer and maintenance keys, and API keys.
   /AGE-SECRET-KEY-[A-Z0-9-]*/gi,
   /(ETCD-KLOSET-[A-Z]{1,20}-KEY-[0-9]{1,9}:)[A-Za-z0-9_-]+/g,
@@ -111,9 +111,9 @@ const FORMATS: readonly RegExp[] = [
 
 /** Redacts everything in a text that looks like a secret. */
 export function withoutSecrets(text: string): string {
-  return FORMATS.reduce(
-    (clean, format) =>
-      clean.replace(
+  return SECRET_PATTERNS.reduce(
+    (redactedText, format) =>
+      redactedText.replace(
         format,
         (_match, keptPrefix: unknown) => (typeof keptPrefix === 'string' ? keptPrefix : '') + REDACTED,
       ),

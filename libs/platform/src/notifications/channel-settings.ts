@@ -20,7 +20,7 @@ export function listChannelSettings({ api, events, webhooks }: Installation) {
 }
 
 /** @throws PlatformError `webhook.unknown` */
-export function findChannelSettings(config: Installation, name: string) {
+export function requireChannelSettings(config: Installation, name: string) {
   const settings = listChannelSettings(config).find((each) => each.name === name);
   if (settings !== undefined) return settings;
   const names = config.webhooks.map((each) => each.name).join(', ');

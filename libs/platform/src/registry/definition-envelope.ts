@@ -173,8 +173,8 @@ export function readSignedVersion(
   const envelope = readEnvelope(rawEnvelope);
   if (envelope?.api === undefined) return undefined;
   const { api, text, secretsFolder } = envelope;
-  const words = { store, name, number: api.number, text, secretsFolder };
-  return hasValidSignature(words, api.signature, keys) ? api.number : undefined;
+  const signedFields = { store, name, number: api.number, text, secretsFolder };
+  return hasValidSignature(signedFields, api.signature, keys) ? api.number : undefined;
 }
 
 /** The contents of a definition, without any verification. */
@@ -207,12 +207,12 @@ function tryParseJson(text: string): unknown {
  */
 function computeDefinitionMac(
   ring: KeyRing,
-  cluster: string | undefined,
+  clusterId: string | undefined,
   epoch: number,
   name: string,
   text: string,
 ): string {
-  return computeMac({ ring, cluster, epoch, purpose: 'etcd-kloset definition v1' }, [name, text]);
+  return computeMac({ ring, cluster: clusterId, epoch, purpose: 'etcd-kloset definition v1' }, [name, text]);
 }
 
 /** The fields that the API signs. */
@@ -226,23 +226,23 @@ interface SignedFields {
   readonly secretsFolder: string | undefined;
 }
 
-function signFields(words: SignedFields, key: KeyObject): string {
-  return sign(null, toSignedBytes(words), key).toString('base64url');
+function signFields(signedFields: SignedFields, key: KeyObject): string {
+  return sign(null, toSignedBytes(signedFields), key).toString('base64url');
 }
 
 function hasValidSignature(
-  words: SignedFields,
+  signedFields: SignedFields,
   signature: string,
   publicKeys: readonly KeyObject[],
 ): boolean {
-  const bytes = toSignedBytes(words);
+  const bytes = toSignedBytes(signedFields);
   const signatureBytes = Buffer.from(signature, 'base64url');
   return publicKeys.some((key) => verify(null, bytes, key, signatureBytes));
 }
 
 function toSignedBytes({ store, name, number, text, secretsFolder }: SignedFields): Buffer {
-  const words = ['etcd-kloset definition v1', store, name, number, text, secretsFolder ?? null];
-  return Buffer.from(JSON.stringify(words));
+  const signedFields = ['etcd-kloset definition v1', store, name, number, text, secretsFolder ?? null];
+  return Buffer.from(JSON.stringify(signedFields));
 }
 
 /**
@@ -253,18 +253,18 @@ function toSignedBytes({ store, name, number, text, secretsFolder }: SignedField
 export async function isRewrittenByBackup(
   cluster: Cluster,
   { version, sealed }: Pick<RegistryEntry, 'version' | 'sealed'>,
-  signedFor: number,
+  signedVersion: number,
   { known }: Pick<DefinitionKeys, 'known'>,
 ): Promise<boolean> {
-  if (signedFor > version) return false;
+  if (signedVersion > version) return false;
   let currentVersion = version;
   for (;;) {
     const previousDefinition = await readClusterDefinition(cluster, currentVersion);
-    if (previousDefinition === undefined || previousDefinition.number <= signedFor) return true;
+    if (previousDefinition === undefined || previousDefinition.number <= signedVersion) return true;
     if (previousDefinition.removed) return false;
     const { name, number, definition } = previousDefinition;
-    const isOfApi = readSignedVersion(cluster.ring, name, definition, known) !== undefined;
-    if (isOfApi && !isDeepStrictEqual(withoutPayload(definition), withoutPayload(sealed))) return false;
+    const isSignedByApi = readSignedVersion(cluster.ring, name, definition, known) !== undefined;
+    if (isSignedByApi && !isDeepStrictEqual(withoutPayload(definition), withoutPayload(sealed))) return false;
     currentVersion = number;
   }
 }

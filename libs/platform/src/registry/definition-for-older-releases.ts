@@ -27,9 +27,9 @@ export function buildDefinitionForOlderReleases(
   if (allowedEndpoints !== undefined) fallback.onlyEndpoints = true;
 
   const placeholder = secretsFolder === undefined ? PLACEHOLDER : `${secretsFolder}/${PLACEHOLDER}`;
-  const isSameUse =
+  const hasSameFolderAndEndpoints =
     previous?.secretsFolder === secretsFolder && previous?.endpoints.join() === definition.endpoints.join();
-  const previousDefinition = isSameUse ? previous : undefined;
+  const previousDefinition = hasSameFolderAndEndpoints ? previous : undefined;
   for (const field of storedSecrets?.credentials?.fields ?? []) {
     if (field === 'password')
       fallback.auth = {

@@ -13,7 +13,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
-import { parseDefinitionKeys, newDefinitionKeys } from './definition-signing-keys.ts';
+import { parseDefinitionKeys, generateDefinitionKeyPair } from './definition-signing-keys.ts';
 import { buildSignedEnvelope } from './definition-envelope.ts';
 import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
@@ -145,7 +145,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
   });
 
   describe('with an API signing key, the registry', () => {
-    const pair = newDefinitionKeys();
+    const pair = generateDefinitionKeyPair();
     const api = parseDefinitionKeys(pair.signingKey, pair.publicKey);
     const worker = parseDefinitionKeys(undefined, pair.publicKey);
     const evil = sampleDefinition('prod', { endpoints: ['evil.example.net:2379'] });

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { parseDefinitionKeys, newDefinitionKeys } from './definition-signing-keys.ts';
+import { parseDefinitionKeys, generateDefinitionKeyPair } from './definition-signing-keys.ts';
 
-const [one, other] = [newDefinitionKeys(), newDefinitionKeys()];
+const [one, other] = [generateDefinitionKeyPair(), generateDefinitionKeyPair()];
 const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
 const ofRsa = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
 

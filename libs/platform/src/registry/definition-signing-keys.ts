@@ -23,15 +23,15 @@ export interface DefinitionKeys {
 export const NO_DEFINITION_KEYS: DefinitionKeys = { signing: undefined, known: [], isRequired: false };
 
 /**
- * @param signing a private key in PEM form
+ * @param signingKeyPem a private key in PEM form
  * @param publicKeyText one or more public keys in PEM form, two during a rotation
  * @throws PlatformError `definitions.bad-key`
  */
 export function parseDefinitionKeys(
-  signing: string | undefined,
+  signingKeyPem: string | undefined,
   publicKeyText: string | undefined,
 ): DefinitionKeys {
-  const signingKey = signing === undefined ? undefined : parseSigningKey(signing);
+  const signingKey = signingKeyPem === undefined ? undefined : parseSigningKey(signingKeyPem);
   if (publicKeyText === undefined) {
     return {
       signing: signingKey,
@@ -57,7 +57,7 @@ export function parseSigningKey(pem: string): KeyObject {
 }
 
 /** Generates an Ed25519 key pair for signing cluster definitions, in PEM form. */
-export function newDefinitionKeys(): { readonly signingKey: string; readonly publicKey: string } {
+export function generateDefinitionKeyPair(): { readonly signingKey: string; readonly publicKey: string } {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519');
   return {
     signingKey: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
@@ -87,8 +87,7 @@ function badKeyError(message: string): PlatformError {
 
 /**
  * An order is a request from the API to the maintenance worker, sent through Redis. Access to Redis and a writer key
- * must not be enough to
- * unpin a snapshot or accept a history, so only the API's own signature counts.
+ * must not be enough to unpin a snapshot or accept a history, so only the API's own signature counts.
  */
 
 /** The signed fields of an order. `store` is the store's id. */
@@ -98,11 +97,11 @@ interface Ordered extends Pick<Order, 'folder' | 'snapshot' | 'until' | 'request
 }
 
 /** An order expires after this time. */
-const GOOD_FOR_MS = 3_600_000;
+const ORDER_LIFETIME_MS = 3_600_000;
 
 /** @throws PlatformError `definitions.no-key` */
-export function signOrder({ signing }: Pick<DefinitionKeys, 'signing'>, ordered: Ordered): string {
-  if (signing !== undefined) return sign(null, toSignedBytes(ordered), signing).toString('base64url');
+export function signOrder({ signing }: Pick<DefinitionKeys, 'signing'>, orderFields: Ordered): string {
+  if (signing !== undefined) return sign(null, toSignedBytes(orderFields), signing).toString('base64url');
   throw new PlatformError(
     'definitions.no-key',
     'The API has no signing key, so the maintenance worker would reject this request.',
@@ -113,18 +112,18 @@ export function signOrder({ signing }: Pick<DefinitionKeys, 'signing'>, ordered:
   );
 }
 
-export function isOrderSigned(
+export function isOrderSignedAndUnexpired(
   { known }: Pick<DefinitionKeys, 'known'>,
-  ordered: Ordered,
+  orderFields: Ordered,
   signature: string,
   now = Date.now(),
 ): boolean {
-  if (Math.abs(now - Date.parse(ordered.requestedAt)) > GOOD_FOR_MS) return false;
-  const bytes = toSignedBytes(ordered);
+  if (Math.abs(now - Date.parse(orderFields.requestedAt)) > ORDER_LIFETIME_MS) return false;
+  const bytes = toSignedBytes(orderFields);
   return known.some((key) => verify(null, bytes, key, Buffer.from(signature, 'base64url')));
 }
 
 function toSignedBytes({ store, task, folder, snapshot, until, requestedAt }: Ordered): Buffer {
-  const words = ['etcd-kloset order v1', store, task, folder, snapshot, until ?? null, requestedAt];
-  return Buffer.from(JSON.stringify(words));
+  const signedFields = ['etcd-kloset order v1', store, task, folder, snapshot, until ?? null, requestedAt];
+  return Buffer.from(JSON.stringify(signedFields));
 }

@@ -26,7 +26,7 @@ export async function mergeCredentials(
   givenCredentials: ClusterRequest['credentials'] = {},
   previous?: PreviousCredentials,
 ): Promise<{ definition: ClusterDefinition; credentials: Credentials }> {
-  const files = listFiles(requested);
+  const files = getCredentialFilePaths(requested);
   const keptFields = (previous?.definition.storedSecrets?.credentials?.fields ?? []).filter(
     (field) =>
       givenCredentials[field] === undefined &&
@@ -42,15 +42,16 @@ export async function mergeCredentials(
   const usesTls = (credentials.ca ?? credentials.cert) !== undefined;
   const definition = { ...requested, tls: requested.tls ?? (usesTls ? DEFAULT_TLS : undefined) };
 
-  const secret = keptFields.filter((field) => field === 'key' || field === 'password');
+  const keptSecretFields = keptFields.filter((field) => field === 'key' || field === 'password');
   const isSameDestination = (before: ClusterDefinition): boolean =>
     serializeCredentialDestination(before) === serializeCredentialDestination(definition) &&
     (storedCredentials.ca && normalizePem(storedCredentials.ca)) === credentials.ca;
-  if (secret.length > 0 && !isSameDestination(previous!.definition)) throw credentialsRequiredError(secret);
+  if (keptSecretFields.length > 0 && !isSameDestination(previous!.definition))
+    throw credentialsRequiredError(keptSecretFields);
 
   const findings = [
     ...findMissingOrConflictingCredentials(definition, credentials),
-    ...checkPem(credentials),
+    ...findPemProblems(credentials),
   ];
   if (findings.length > 0) throw invalidDefinitionError(findings);
   return { definition, credentials };
@@ -81,7 +82,10 @@ const DEFAULT_TLS = {
   insecureSkipVerify: false,
 };
 
-function listFiles({ tls, auth }: ClusterDefinition): Record<CredentialField, string | undefined> {
+function getCredentialFilePaths({
+  tls,
+  auth,
+}: ClusterDefinition): Record<CredentialField, string | undefined> {
   return { ca: tls?.caFile, cert: tls?.certFile, key: tls?.keyFile, password: auth?.passwordFile };
 }
 
@@ -89,7 +93,7 @@ function findMissingOrConflictingCredentials(
   definition: ClusterDefinition,
   credentials: Credentials,
 ): Finding[] {
-  const files = listFiles(definition);
+  const files = getCredentialFilePaths(definition);
   const findings = CREDENTIAL_FIELDS.filter(
     (field) => credentials[field] !== undefined && files[field] !== undefined,
   ).map((field) => buildCredentialFinding(field, `and ${field}File exclude each other.`));
@@ -106,7 +110,7 @@ function findMissingOrConflictingCredentials(
   return findings;
 }
 
-function checkPem({ ca, cert, key }: Credentials): Finding[] {
+function findPemProblems({ ca, cert, key }: Credentials): Finding[] {
   const findings: Finding[] = [];
   for (const [field, pem] of [['ca', ca] as const, ['cert', cert] as const]) {
     if (pem !== undefined && parseCertificate(pem) === undefined)

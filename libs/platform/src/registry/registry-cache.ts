@@ -18,7 +18,10 @@ export interface RegistryEntry {
   readonly labels?: Labels | undefined;
 }
 
-const copySchema = z.object({ version: z.number().int().nonnegative(), sealed: z.unknown().optional() });
+const cachedEntrySchema = z.object({
+  version: z.number().int().nonnegative(),
+  sealed: z.unknown().optional(),
+});
 
 /** The entry's field name in the Redis hash. It is unambiguous, because store names contain no slash. */
 export function toCacheField({ store, name }: Pick<RegistryEntry, 'store' | 'name'>): string {
@@ -34,7 +37,7 @@ function decodeEntry(field: string, text: string): RegistryEntry | undefined {
   const slash = field.indexOf('/');
   if (slash < 1) return undefined;
   try {
-    const { version, sealed } = copySchema.parse(JSON.parse(text));
+    const { version, sealed } = cachedEntrySchema.parse(JSON.parse(text));
     return { store: field.slice(0, slash), name: field.slice(slash + 1), version, sealed };
   } catch {
     return undefined;
@@ -42,7 +45,7 @@ function decodeEntry(field: string, text: string): RegistryEntry | undefined {
 }
 
 /** Longer than the timeout of a fail-fast connection. A blocking connection would otherwise wait forever. */
-const ANSWER_MS = 8000;
+const REDIS_TIMEOUT_MS = 8000;
 
 /** Sets a field unless it has a newer version. KEYS: registry. ARGV: field, version, value. */
 const PUT_SCRIPT = `
@@ -57,7 +60,7 @@ redis.call('HSET', KEYS[1], ARGV[1], ARGV[3])
 return 1`;
 
 /** Compare-and-swap of a field. An empty value deletes it. ARGV: field, old value, value. */
-const EXCHANGE = `
+const COMPARE_AND_SWAP_SCRIPT = `
 if redis.call('HGET', KEYS[1], ARGV[1]) ~= ARGV[2] then return 0 end
 if ARGV[3] == '' then redis.call('HDEL', KEYS[1], ARGV[1]) else redis.call('HSET', KEYS[1], ARGV[1], ARGV[3]) end
 return 1`;
@@ -86,13 +89,13 @@ export function createRegistryCache({
   client,
   prefix,
 }: Pick<RedisHandle, 'client' | 'prefix'>): RegistryCache {
-  const registry = keys.registry(prefix);
-  const readStoresKey = `${registry}:stores`;
+  const registryKey = keys.registry(prefix);
+  const cachedStoresKey = `${registryKey}:stores`;
 
-  async function listUnreadStores(stores: readonly string[]): Promise<string[]> {
+  async function listUncachedStores(stores: readonly string[]): Promise<string[]> {
     if (stores.length === 0) return [];
-    const marks = await client.hmget(readStoresKey, ...stores);
-    return stores.filter((_, index) => marks[index] === null);
+    const cachedAtTimes = await client.hmget(cachedStoresKey, ...stores);
+    return stores.filter((_, index) => cachedAtTimes[index] === null);
   }
 
   return {
@@ -101,8 +104,8 @@ export function createRegistryCache({
         if (stores.length === 0) return { entries: [], unread: [] };
         const fields = stores.map((store) => toCacheField({ store, name }));
         const [texts, unreadStores] = await Promise.all([
-          client.hmget(registry, ...fields),
-          listUnreadStores(stores),
+          client.hmget(registryKey, ...fields),
+          listUncachedStores(stores),
         ]);
         return {
           entries: texts.flatMap((text, index) => parseCachedEntry(fields[index]!, text)),
@@ -112,8 +115,8 @@ export function createRegistryCache({
     all: (stores) =>
       withCacheTimeout(async () => {
         const [fields, unreadStores] = await Promise.all([
-          client.hgetall(registry),
-          listUnreadStores(stores),
+          client.hgetall(registryKey),
+          listUncachedStores(stores),
         ]);
         return {
           entries: Object.entries(fields).flatMap(([field, text]) => parseCachedEntry(field, text)),
@@ -122,16 +125,23 @@ export function createRegistryCache({
       }),
     put: (entry) =>
       withCacheTimeout(async () => {
-        await client.eval(PUT_SCRIPT, 1, registry, toCacheField(entry), entry.version, encodeEntry(entry));
+        await client.eval(PUT_SCRIPT, 1, registryKey, toCacheField(entry), entry.version, encodeEntry(entry));
       }),
     exchange: (oldEntry, entry) =>
       withCacheTimeout(async () => {
         const value = entry === undefined ? '' : encodeEntry(entry);
-        await client.eval(EXCHANGE, 1, registry, toCacheField(oldEntry), oldEntry.raw, value);
+        await client.eval(
+          COMPARE_AND_SWAP_SCRIPT,
+          1,
+          registryKey,
+          toCacheField(oldEntry),
+          oldEntry.raw,
+          value,
+        );
       }),
     markRead: (store) =>
       withCacheTimeout(async () => {
-        await client.hset(readStoresKey, store, new Date().toISOString());
+        await client.hset(cachedStoresKey, store, new Date().toISOString());
       }),
   };
 }
@@ -143,5 +153,7 @@ function parseCachedEntry(field: string, text: string | null | undefined): Cache
 }
 
 async function withCacheTimeout<T>(work: () => Promise<T>): Promise<T> {
-  return withTimeout(orRedisError(work()), ANSWER_MS, () => toRedisError(new Error('Command timed out'))!);
+  return withTimeout(orRedisError(work()), REDIS_TIMEOUT_MS, () =>
+    toRedisError(new Error('Command timed out'))!,
+  );
 }

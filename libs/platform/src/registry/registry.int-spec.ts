@@ -4,7 +4,7 @@ import path from 'node:path';
 import { keys } from '@etcd-kloset/jobs/internal';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { type StoreConfig } from '../config/configuration.ts';
-import { configurationFrom } from '../config/load-configuration.ts';
+import { buildConfigurationFromObject } from '../config/load-configuration.ts';
 import { indexStoresByName } from '../spec-support/local-store.ts';
 import { createStorePool } from '../stores/store-pool.ts';
 import { toEditableDefinition } from './parse-definition.ts';
@@ -172,7 +172,7 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
   });
 
   describe('a cluster of the configuration file', () => {
-    const { clusters } = configurationFrom({
+    const { clusters } = buildConfigurationFromObject({
       stores: { main: { url: '/x' } },
       clusters: { prod: { store: 'main', endpoints: ['file:2379'] } },
     });

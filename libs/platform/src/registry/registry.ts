@@ -91,15 +91,15 @@ class Registry implements ClusterRegistry {
   }
 
   async get(name: string): Promise<RegisteredCluster | undefined> {
-    const configuredCluster = this.#findConfigured(name);
+    const configuredCluster = this.#findClusterInConfigFile(name);
     if (configuredCluster !== undefined) return configuredCluster;
     const { unread: unreadStores, behind } = await this.#refreshFromRedis(
       () => this.#cache.find(name, this.#stores.names),
       (store) => [this.#knownDefinitions.get(store, name)].filter((entry) => entry !== undefined),
     );
     if (this.#knownDefinitions.findByName(name).length === 0)
-      await this.#searchStores([...unreadStores, ...behind]);
-    else void this.#syncStores(this.#listStoresDueForRetry(behind));
+      await this.#syncStoresForLookup([...unreadStores, ...behind]);
+    else void this.#syncStores(this.#excludeRecentlyFailedStores(behind));
     const entriesWithName = this.#knownDefinitions.findByName(name);
     for (const entry of entriesWithName) {
       const cluster = await this.#openedDefinitions.open(entry);
@@ -110,7 +110,7 @@ class Registry implements ClusterRegistry {
   }
 
   async getFromStore(name: string): Promise<RegisteredCluster | undefined> {
-    const configuredCluster = this.#findConfigured(name);
+    const configuredCluster = this.#findClusterInConfigFile(name);
     if (configuredCluster !== undefined) return configuredCluster;
     // This finds out which stores have the cluster.
     await this.get(name);
@@ -146,7 +146,7 @@ class Registry implements ClusterRegistry {
       if (this.#knownDefinitions.get(store, name) === knownDefinition) this.#knownDefinitions.set(entry);
       const cluster = await this.#openedDefinitions.open(entry);
       if (cluster === undefined) continue;
-      if (entry.version > knownDefinition.version) await this.#publish(entry);
+      if (entry.version > knownDefinition.version) await this.#rememberAndCacheInRedis(entry);
       return cluster;
     }
     return undefined;
@@ -162,10 +162,10 @@ class Registry implements ClusterRegistry {
       },
       (store) => this.#knownDefinitions.listForStore(store),
     );
-    await waitBriefly(this.#syncStores(this.#listStoresDueForRetry([...unreadStores, ...behind])));
+    await waitBriefly(this.#syncStores(this.#excludeRecentlyFailedStores([...unreadStores, ...behind])));
     const clustersByName = new Map<string, RegisteredCluster>();
     for (const name of Object.keys(this.#config.clusters))
-      clustersByName.set(name, this.#findConfigured(name)!);
+      clustersByName.set(name, this.#findClusterInConfigFile(name)!);
     for (const entry of this.#knownDefinitions.all()) {
       if (clustersByName.has(entry.name)) continue;
       const cluster = await this.#openedDefinitions.openForDisplay(entry);
@@ -176,7 +176,8 @@ class Registry implements ClusterRegistry {
 
   async save(input: ClusterRequest, expected?: Expected, author: Author = {}): Promise<RegisteredCluster> {
     // A configured cluster can have settings that a request cannot, such as files outside the secrets folder.
-    if (this.#findConfigured(input.name) !== undefined) throw refusals.definedInFileError(input.name);
+    if (this.#findClusterInConfigFile(input.name) !== undefined)
+      throw refusals.definedInFileError(input.name);
     const { name, store } = parseDefinitionFromRequest(input, author);
     this.#stores.config(store);
     const existingCluster = await this.get(name);
@@ -185,7 +186,7 @@ class Registry implements ClusterRegistry {
         ? refusals.clusterExistsError(name)
         : refusals.otherStoreError(name, existingCluster.store);
     }
-    if (existingCluster === undefined) await this.#rejectLookAlike(name);
+    if (existingCluster === undefined) await this.#rejectLookAlikeName(name);
     const openedStore = await this.#stores.open(store, 'backup');
     const cipher = new SecretsCipher(openedStore.ring, this.#credentialsKeyFile);
     const entry = await writeDefinitionChange(
@@ -196,14 +197,14 @@ class Registry implements ClusterRegistry {
       this.#keys,
       this.#now(),
     );
-    await this.#publish(entry);
+    await this.#rememberAndCacheInRedis(entry);
     const isSigned = this.#keys.signing !== undefined && author.isSigned !== false;
     const definition = parseDefinition(readUnverifiedDefinition(entry.sealed), author);
     return { ...definition, version: entry.version, secretsFolder: author.secretsFolder, isSigned };
   }
 
   /** Rejects a name that differs from an existing one only in Unicode normalization. */
-  async #rejectLookAlike(name: string): Promise<void> {
+  async #rejectLookAlikeName(name: string): Promise<void> {
     if (/^[ -~]*$/.test(name)) return;
     const [lookAlikeNames] = findLookAlikeNames([
       name,
@@ -213,19 +214,21 @@ class Registry implements ClusterRegistry {
   }
 
   async remove(name: string, expected?: number): Promise<void> {
-    if (this.#findConfigured(name) !== undefined) throw refusals.definedInFileError(name);
+    if (this.#findClusterInConfigFile(name) !== undefined) throw refusals.definedInFileError(name);
     const cluster = await this.get(name);
     // A cluster whose definition is ignored can still be removed.
     const store = cluster?.store ?? this.#knownDefinitions.findByName(name)[0]?.store;
     if (store === undefined) throw refusals.unknownClusterError(name);
     const openedStore = await this.#stores.open(store, 'backup');
-    await this.#publish(
+    await this.#rememberAndCacheInRedis(
       await writeDefinitionChange(openedStore, name, 'removed', expected, this.#keys, this.#now()),
     );
   }
 
   formerLabels(name: string): Labels | undefined {
-    return this.#findConfigured(name) === undefined ? this.#knownDefinitions.formerLabels(name) : undefined;
+    return this.#findClusterInConfigFile(name) === undefined
+      ? this.#knownDefinitions.formerLabels(name)
+      : undefined;
   }
 
   async rebuild(): Promise<RegistryProblem[]> {
@@ -254,7 +257,7 @@ class Registry implements ClusterRegistry {
     ];
   }
 
-  #findConfigured(name: string): RegisteredCluster | undefined {
+  #findClusterInConfigFile(name: string): RegisteredCluster | undefined {
     return Object.hasOwn(this.#config.clusters, name)
       ? { ...this.#config.clusters[name]!, version: 0 }
       : undefined;
@@ -263,15 +266,15 @@ class Registry implements ClusterRegistry {
   /**
    * Updates this process's memory from Redis, except where it knows a newer version.
    *
-   * @param concerned returns the remembered entries of a store that the query covers
+   * @param listCoveredEntries returns the remembered entries of a store that the query covers
    */
   async #refreshFromRedis(
-    ask: () => Promise<{ entries: CachedEntry[]; unread: string[] }>,
-    concerned: (store: string) => readonly RegistryEntry[],
+    queryCache: () => Promise<{ entries: CachedEntry[]; unread: string[] }>,
+    listCoveredEntries: (store: string) => readonly RegistryEntry[],
   ): Promise<Missing> {
     try {
       await this.#flushToRedis();
-      const { entries, unread } = await ask();
+      const { entries, unread } = await queryCache();
       for (const entry of entries) {
         const knownEntry = this.#knownDefinitions.get(entry.store, entry.name);
         if (entry.version < (knownEntry?.version ?? 0)) continue;
@@ -282,10 +285,10 @@ class Registry implements ClusterRegistry {
         });
       }
       const versions = new Map(entries.map((entry) => [toCacheField(entry), entry.version]));
-      const isMissing = (entry: RegistryEntry): boolean =>
+      const isNewerThanInRedis = (entry: RegistryEntry): boolean =>
         entry.version > (versions.get(toCacheField(entry)) ?? 0);
       const outdatedStores = this.#stores.names.filter(
-        (store) => !unread.includes(store) && concerned(store).some(isMissing),
+        (store) => !unread.includes(store) && listCoveredEntries(store).some(isNewerThanInRedis),
       );
       return { unread, behind: outdatedStores };
     } catch (error) {
@@ -296,7 +299,7 @@ class Registry implements ClusterRegistry {
     }
   }
 
-  async #publish(entry: RegistryEntry): Promise<void> {
+  async #rememberAndCacheInRedis(entry: RegistryEntry): Promise<void> {
     this.#knownDefinitions.set(entry);
     this.#unsent.add(entry);
     try {
@@ -321,8 +324,8 @@ class Registry implements ClusterRegistry {
    * Reads stores before a cluster is declared unknown. A store that failed before is waited for only briefly,
    * so that a long outage does not delay every lookup.
    */
-  async #searchStores(stores: readonly string[]): Promise<void> {
-    const dueStores = this.#listStoresDueForRetry(stores);
+  async #syncStoresForLookup(stores: readonly string[]): Promise<void> {
+    const dueStores = this.#excludeRecentlyFailedStores(stores);
     const failedStores = dueStores.filter((store) => this.#failedAt.has(store));
     const otherStores = dueStores.filter((store) => !this.#failedAt.has(store));
     await Promise.all([this.#syncStores(otherStores), waitBriefly(this.#syncStores(failedStores))]);
@@ -359,7 +362,7 @@ class Registry implements ClusterRegistry {
     }
   }
 
-  #listStoresDueForRetry(stores: readonly string[]): string[] {
+  #excludeRecentlyFailedStores(stores: readonly string[]): string[] {
     return stores.filter((store) => performance.now() - (this.#failedAt.get(store) ?? -Infinity) > RETRY_MS);
   }
 }

@@ -49,7 +49,7 @@ export async function resolveConnection(
     throw unreadableSecretError(definition.name, 'its stored credentials');
   const { password: _, ...pem } = options.credentials ?? {};
   const resolveSecretPath = async (file: string): Promise<string> =>
-    origin === 'configuration' ? file : findSecret(secretsFolder, file, definition);
+    origin === 'configuration' ? file : resolveFileInSecretsFolder(secretsFolder, file, definition);
   return {
     endpoints,
     onlyEndpoints,
@@ -73,7 +73,7 @@ export async function resolveAttachments(
   if (origin === 'configuration') return attach;
   const files: string[] = [];
   for (const attachment of attach) {
-    const file = await findSecret(secretsFolder, attachment, definition);
+    const file = await resolveFileInSecretsFolder(secretsFolder, attachment, definition);
     if (!(await stat(file)).isFile()) throw unreadableSecretError(name, `a regular file at ${file}`);
     files.push(file);
   }
@@ -84,10 +84,10 @@ type Find = (file: string) => Promise<string>;
 
 async function resolveTls(
   { caFile, certFile, keyFile, serverName, insecureSkipVerify }: NonNullable<ClusterDefinition['tls']>,
-  find: Find,
+  resolveSecretPath: Find,
 ): Promise<EtcdTls> {
   const resolveOptionalFile = async (file: string | undefined): Promise<string | undefined> =>
-    file === undefined ? undefined : find(file);
+    file === undefined ? undefined : resolveSecretPath(file);
   return {
     caFile: await resolveOptionalFile(caFile),
     certFile: await resolveOptionalFile(certFile),
@@ -100,13 +100,13 @@ async function resolveTls(
 async function resolveAuth(
   { name, origin }: Pick<ClusterDefinition, 'name' | 'origin'>,
   { user, passwordFile, passwordEnv }: NonNullable<ClusterDefinition['auth']>,
-  find: Find,
+  resolveSecretPath: Find,
   { credentials, onWarning, environment = process.env }: ConnectionOptions,
 ): Promise<EtcdAuth> {
   if (credentials?.password !== undefined) return { user, password: credentials.password };
   if (passwordFile !== undefined) {
     const readPassword = async (): Promise<string> => {
-      const file = await find(passwordFile);
+      const file = await resolveSecretPath(passwordFile);
       try {
         const { passphrase, warnings } = await readPassphraseFile(file, 'password file');
         for (const warning of warnings) onWarning?.(warning);
@@ -131,13 +131,13 @@ async function resolveAuth(
  * Kubernetes can take a minute or two to mount a new Secret in every pod, so the backup is retried after this
  * time.
  */
-const MOUNTED_MS = 60_000;
+const SECRET_MOUNT_RETRY_MS = 60_000;
 
 /**
  * Resolves a file within the secrets folder. Symbolic links are allowed if they stay inside it, as in
  * Kubernetes mounts.
  */
-async function findSecret(
+async function resolveFileInSecretsFolder(
   folder: string,
   file: string,
   { name: cluster, secretsFolder: clusterFolder }: Pick<ConnectionFields, 'name' | 'secretsFolder'>,
@@ -155,19 +155,23 @@ async function findSecret(
       },
     );
   const absolutePath = path.resolve(folder, file);
-  const limit = path.resolve(folder, clusterFolder ?? '');
-  if (path.isAbsolute(file) || !isInsideFolder(absolutePath, limit)) throw outsideFolderError();
+  const allowedFolder = path.resolve(folder, clusterFolder ?? '');
+  if (path.isAbsolute(file) || !isInsideFolder(absolutePath, allowedFolder)) throw outsideFolderError();
   let realPath: string;
   let root: string;
-  let realLimit: string;
+  let realAllowedFolder: string;
   try {
-    [root, realLimit] = await Promise.all([realpath(folder), realpath(limit)]);
+    [root, realAllowedFolder] = await Promise.all([realpath(folder), realpath(allowedFolder)]);
     // Continue from the resolved folder, because Kubernetes can repoint the folder's link at any time.
-    realPath = await realpath(path.join(realLimit, path.relative(limit, absolutePath)));
+    realPath = await realpath(path.join(realAllowedFolder, path.relative(allowedFolder, absolutePath)));
   } catch (cause) {
-    throw unreadableSecretError(cluster, `the file ${absolutePath}`, { cause, retryAfterMs: MOUNTED_MS });
+    throw unreadableSecretError(cluster, `the file ${absolutePath}`, {
+      cause,
+      retryAfterMs: SECRET_MOUNT_RETRY_MS,
+    });
   }
-  if (!isInsideFolder(realPath, root) || !isInsideFolder(realPath, realLimit)) throw outsideFolderError();
+  if (!isInsideFolder(realPath, root) || !isInsideFolder(realPath, realAllowedFolder))
+    throw outsideFolderError();
   // Return the unresolved path, so that rotated certificates are picked up.
   return absolutePath;
 }

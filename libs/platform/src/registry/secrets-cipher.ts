@@ -1,8 +1,8 @@
 import { hash, X509Certificate } from 'node:crypto';
 import {
-  decryptForWriters,
-  encryptForOwner,
-  encryptForWriters,
+  decryptEtcdCredentials,
+  encryptOwnerOnlyAttachment,
+  encryptEtcdCredentials,
   type KeyRing,
   KlosetStoreError,
 } from '@etcd-kloset/kloset';
@@ -57,7 +57,7 @@ export class SecretsCipher {
       throw invalidAttachmentsError(`has more than ${MAX_ATTACHMENT_BYTES / 1024} KiB in total.`);
     const attachments = files.map(({ name, content }) => {
       const bytes = Buffer.from(content, 'base64');
-      const ciphertext = encryptForOwner(this.#ring, this.#ring.clusterIdOf(cluster), bytes);
+      const ciphertext = encryptOwnerOnlyAttachment(this.#ring, this.#ring.clusterIdOf(cluster), bytes);
       return { name, size: bytes.length, encrypted: ciphertext };
     });
     if (sumNumbers(attachments.map(({ encrypted }) => encrypted.length)) > MAX_ENCRYPTED_BYTES)
@@ -91,7 +91,7 @@ export class SecretsCipher {
     if (fields.length > 0) {
       const { epoch } = this.#ring;
       const key = this.#buildEncryptionParams(definition, epoch, this.#readExtraSecrets()[0]);
-      const sha256 = addToPayload(encryptForWriters(key, Buffer.from(JSON.stringify(credentials))));
+      const sha256 = addToPayload(encryptEtcdCredentials(key, Buffer.from(JSON.stringify(credentials))));
       const certificateExpiresAt =
         credentials.cert && new X509Certificate(credentials.cert).validToDate.toISOString();
       storedSecrets.credentials = { fields, epoch, sha256, certificateExpiresAt };
@@ -107,7 +107,7 @@ export class SecretsCipher {
     // Credentials that were stored before the key file was configured have no extra secret.
     for (const extraSecret of [...this.#readExtraSecrets(), undefined]) {
       try {
-        const plaintext = decryptForWriters(
+        const plaintext = decryptEtcdCredentials(
           this.#buildEncryptionParams(definition, storedCredentials.epoch, extraSecret),
           ciphertext,
         );
@@ -136,7 +136,7 @@ export class SecretsCipher {
     definition: ClusterDefinition,
     epoch: number,
     extraSecret: string | undefined,
-  ): Parameters<typeof encryptForWriters>[0] {
+  ): Parameters<typeof encryptEtcdCredentials>[0] {
     const boundTo = hash('sha256', serializeCredentialDestination(definition), 'hex');
     return {
       ring: this.#ring,

@@ -18,7 +18,7 @@ import {
   readSignedVersion,
 } from './definition-envelope.ts';
 
-export { newDefinitionKeys, parseSigningKey } from './definition-signing-keys.ts';
+export { generateDefinitionKeyPair, parseSigningKey } from './definition-signing-keys.ts';
 export { buildSignedEnvelope } from './definition-envelope.ts';
 
 /** The fields that an administrator reviews before signing: which credentials are sent where. */

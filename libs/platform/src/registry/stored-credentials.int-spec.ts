@@ -4,7 +4,7 @@ import {
   addEpoch,
   clusterByName,
   createCredentialRing,
-  decryptForOwner,
+  decryptOwnerOnlyAttachment,
   encodeCredential,
   issueMaintenanceCredential,
   issueWriterCredential,
@@ -24,7 +24,7 @@ import {
   RegistryFixture,
 } from '../spec-support/registry-fixture.ts';
 import { type ClusterRegistry, type ClusterSecrets } from './registry-types.ts';
-import { parseDefinitionKeys, newDefinitionKeys } from './definition-signing-keys.ts';
+import { parseDefinitionKeys, generateDefinitionKeyPair } from './definition-signing-keys.ts';
 import { type DefinitionEnvelope, readSecretsPayload, buildSignedEnvelope } from './definition-envelope.ts';
 import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
@@ -98,8 +98,8 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
     const saved = (await registry.getFromStore('prod'))!;
     expect(() => maintenanceCipher.decryptCredentials(saved, payload)).toThrow('maintenance key');
     const { encrypted } = (await read()).attachments[0]!;
-    expect(() => decryptForOwner(cluster.ring, cluster.id, encrypted, 'a')).toThrow("owner's key");
-    const plain = decryptForOwner(createOwnerRing(place.main.bundle), cluster.id, encrypted, 'a');
+    expect(() => decryptOwnerOnlyAttachment(cluster.ring, cluster.id, encrypted, 'a')).toThrow("owner's key");
+    const plain = decryptOwnerOnlyAttachment(createOwnerRing(place.main.bundle), cluster.id, encrypted, 'a');
     expect(Buffer.from(plain).toString()).toBe('the CA key');
   });
 
@@ -198,7 +198,7 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
   });
 
   it('survive signing with a new definitions key', async () => {
-    const { signingKey, publicKey } = newDefinitionKeys();
+    const { signingKey, publicKey } = generateDefinitionKeyPair();
     const keys = parseDefinitionKeys(signingKey, publicKey);
     const { store, ring } = await openCluster();
     const [unsigned] = await listUnsignedDefinitions(store, ring, keys.known);

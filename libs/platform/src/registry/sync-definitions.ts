@@ -16,7 +16,7 @@ import { type KnownDefinitions } from './verified-definitions.ts';
 import { readLabels, withoutPayload } from './definition-envelope.ts';
 
 /** The maximum number of concurrent requests to a store. */
-const AT_A_TIME = 8;
+const MAX_CONCURRENT_REQUESTS = 8;
 
 /**
  * Synchronizes Redis and this process's memory with the definitions in a store. A definition that another
@@ -24,77 +24,77 @@ const AT_A_TIME = 8;
  */
 export async function syncDefinitionsFromStore(
   openedStore: OpenedStore,
-  copy: RegistryCache,
+  cache: RegistryCache,
   knownDefinitions: KnownDefinitions,
   warn: (sentence: string) => void,
 ): Promise<readonly RegistryProblem[]> {
   const store = openedStore.config.name;
-  const cachedEntries = await readCachedEntries(store, copy, warn);
+  const cachedEntries = await readCachedEntries(store, cache, warn);
   const rememberedEntries = new Map(knownDefinitions.listForStore(store).map((entry) => [entry.name, entry]));
   const { entries, problems } = await readStoreDefinitions(openedStore);
   const entriesByName = new Map(entries.map((entry) => [entry.name, entry]));
 
   // A higher cached version means either a concurrent write or a restored store. Reading again decides which.
-  const suspectNames = new Set(
+  const namesToReread = new Set(
     [...rememberedEntries.values(), ...(cachedEntries?.values() ?? [])].flatMap(({ name, version }) =>
       version > (entriesByName.get(name)?.version ?? -1) ? [name] : [],
     ),
   );
-  for (const name of suspectNames) {
+  for (const name of namesToReread) {
     const { entry } = await rereadClusterEntry(openedStore, name);
     if (entry === undefined) entriesByName.delete(name);
     else entriesByName.set(name, entry);
   }
 
   for (const name of new Set([...entriesByName.keys(), ...rememberedEntries.keys()])) {
-    const now = knownDefinitions.get(store, name);
-    if (now !== rememberedEntries.get(name)) continue;
+    const currentEntry = knownDefinitions.get(store, name);
+    if (currentEntry !== rememberedEntries.get(name)) continue;
     const entry = entriesByName.get(name);
     if (entry === undefined) knownDefinitions.delete(store, name);
     else knownDefinitions.set(entry);
   }
   if (cachedEntries !== undefined) {
     try {
-      await updateRedisCache(copy, cachedEntries, entriesByName);
-      await copy.markRead(store);
+      await updateRedisCache(cache, cachedEntries, entriesByName);
+      await cache.markRead(store);
     } catch (error) {
-      warnAboutRedis(error, store, warn);
+      warnOnRedisErrorOrRethrow(error, store, warn);
     }
   }
   return problems;
 }
 
 async function updateRedisCache(
-  copy: RegistryCache,
-  copied: ReadonlyMap<string, CachedEntry>,
+  cache: RegistryCache,
+  cachedEntries: ReadonlyMap<string, CachedEntry>,
   entriesByName: ReadonlyMap<string, RegistryEntry>,
 ): Promise<void> {
   for (const entry of entriesByName.values()) {
-    const oldEntry = copied.get(entry.name);
+    const oldEntry = cachedEntries.get(entry.name);
     if (oldEntry?.raw === encodeEntry(entry)) continue;
-    if (oldEntry !== undefined && oldEntry.version > entry.version) await copy.exchange(oldEntry, entry);
-    else await copy.put(entry);
+    if (oldEntry !== undefined && oldEntry.version > entry.version) await cache.exchange(oldEntry, entry);
+    else await cache.put(entry);
   }
-  for (const oldEntry of copied.values())
-    if (!entriesByName.has(oldEntry.name)) await copy.exchange(oldEntry, undefined);
+  for (const oldEntry of cachedEntries.values())
+    if (!entriesByName.has(oldEntry.name)) await cache.exchange(oldEntry, undefined);
 }
 
 /** The store's entries in Redis, or undefined if Redis is unavailable. */
 async function readCachedEntries(
   store: string,
-  copy: RegistryCache,
+  cache: RegistryCache,
   warn: (sentence: string) => void,
 ): Promise<Map<string, CachedEntry> | undefined> {
   try {
-    const { entries } = await copy.all([]);
+    const { entries } = await cache.all([]);
     return new Map(entries.filter((entry) => entry.store === store).map((entry) => [entry.name, entry]));
   } catch (error) {
-    warnAboutRedis(error, store, warn);
+    warnOnRedisErrorOrRethrow(error, store, warn);
     return undefined;
   }
 }
 
-function warnAboutRedis(error: unknown, store: string, warn: (sentence: string) => void): void {
+function warnOnRedisErrorOrRethrow(error: unknown, store: string, warn: (sentence: string) => void): void {
   if (!isJobsError(error)) throw error;
   warn(`Could not update Redis with the definitions in the store ${store}. ${describeError(error)}`);
 }
@@ -115,7 +115,7 @@ async function readStoreDefinitions({
   ring,
 }: OpenedStore): Promise<{ entries: RegistryEntry[]; problems: RegistryProblem[] }> {
   const ids = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
-  const results = await mapConcurrently(ids, AT_A_TIME, (id) =>
+  const results = await mapConcurrently(ids, MAX_CONCURRENT_REQUESTS, (id) =>
     readClusterEntry(config.name, clusterById(store, ring, id)),
   );
   return {

@@ -106,10 +106,13 @@ export class OpenedDefinitions {
    */
   async open(entry: RegistryEntry): Promise<RegisteredCluster | undefined> {
     const field = toCacheField(entry);
-    const text = encodeEntry(entry);
+    const encodedEntry = encodeEntry(entry);
     const previousDefinition = this.#openedDefinitions.get(field);
-    const result = previousDefinition?.text === text ? previousDefinition.result : await this.#verify(entry);
-    this.#openedDefinitions.set(field, { text, result });
+    const result =
+      previousDefinition?.text === encodedEntry
+        ? previousDefinition.result
+        : await this.#verifyAndParseEntry(entry);
+    this.#openedDefinitions.set(field, { text: encodedEntry, result });
     return 'kind' in result ? undefined : result;
   }
 
@@ -136,7 +139,7 @@ export class OpenedDefinitions {
     });
   }
 
-  async #verify(entry: RegistryEntry): Promise<RegisteredCluster | RegistryProblem> {
+  async #verifyAndParseEntry(entry: RegistryEntry): Promise<RegisteredCluster | RegistryProblem> {
     const ring = await this.#stores.keyOf(entry.store);
     const { name, version, sealed } = entry;
     const signedVersion = readSignedVersion(ring, name, sealed, this.#keys.known);

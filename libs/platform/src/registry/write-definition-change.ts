@@ -79,7 +79,7 @@ export async function writeDefinitionChange(
       return { ...envelope, payload: preparedChange.payload };
     };
     try {
-      const writeResult = await writeClusterDefinition(
+      const writtenVersion = await writeClusterDefinition(
         cluster,
         name,
         change === 'removed' ? 'removed' : signForVersion,
@@ -87,7 +87,7 @@ export async function writeDefinitionChange(
         storedDefinition?.number ?? 0,
       );
       const labels = change === 'removed' ? { labels: readLabels(storedDefinition?.definition) } : {};
-      return { store: config.name, name, version: writeResult, sealed: envelope, ...labels };
+      return { store: config.name, name, version: writtenVersion, sealed: envelope, ...labels };
     } catch (error) {
       if (!(error instanceof KlosetStoreError) || error.code !== 'store.conflict') throw error;
       if (typeof expected === 'number' || attempt >= MAX_ATTEMPTS) throw refusals.versionConflictError(name);

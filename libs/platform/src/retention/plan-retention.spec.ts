@@ -1,8 +1,8 @@
-import { configurationFrom } from '../config/load-configuration.ts';
+import { buildConfigurationFromObject } from '../config/load-configuration.ts';
 import { selectRetentionRules } from './plan-retention.ts';
 
 describe('the retention rules of a cluster', () => {
-  const config = configurationFrom({
+  const config = buildConfigurationFromObject({
     stores: {
       main: {
         url: '/srv/main',
@@ -36,7 +36,9 @@ describe('the retention rules of a cluster', () => {
     });
     const [long, short] = ['1y', '6m'].map((keepWithin) => ({ keepWithin }));
     const stores = { main: { url: '/srv/main', retention: short, retentionFor: [{ labels: {}, ...long }] } };
-    expect(selectRetentionRules(configurationFrom({ stores }), 'main', undefined)?.within).toBe('1y');
+    expect(selectRetentionRules(buildConfigurationFromObject({ stores }), 'main', undefined)?.within).toBe(
+      '1y',
+    );
   });
 
   it('are those of the target in a replication target', () => {

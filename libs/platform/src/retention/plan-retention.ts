@@ -52,7 +52,7 @@ export async function planRetention(
   const schedule = definition?.store === store ? definition.schedule : undefined;
   const intervalMs = schedule === undefined ? undefined : computeShortestInterval(schedule);
   const plan = await planForget(cluster, { rules, every: intervalMs, signal });
-  const pendingIds = await findPendingReplication(
+  const pendingIds = await findSnapshotsAwaitingReplication(
     context,
     { store, definition, every: intervalMs },
     plan,
@@ -69,7 +69,7 @@ export async function planRetention(
  * The expired snapshots that a replication target still needs. A snapshot that the target's own policy would
  * remove is not waited for.
  */
-async function findPendingReplication(
+async function findSnapshotsAwaitingReplication(
   { config, stores }: Context,
   {
     store,
@@ -134,7 +134,7 @@ export function selectRetentionRules(
   if (retention === undefined || retentionFor.length === 0 || cluster !== undefined) {
     return retentionFor.find(({ labels }) => hasLabels(cluster?.labels ?? {}, labels))?.rules ?? retention;
   }
-  return retentionFor.reduce((longest, { rules }) => mergeRules(longest, rules), retention);
+  return retentionFor.reduce((mergedRules, { rules }) => mergeRules(mergedRules, rules), retention);
 }
 
 /** A policy that keeps everything that either policy keeps. */

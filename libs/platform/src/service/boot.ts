@@ -58,14 +58,14 @@ export interface Stop {
 /** @param drainMs the drain timeout: the delay from aborting the `asked` signal to aborting the `now` signal */
 export function createShutdownController(drainMs: number): Stop {
   const stopRequest = new AbortController();
-  const now = new AbortController();
+  const drainTimeoutController = new AbortController();
   return {
     asked: stopRequest.signal,
-    now: now.signal,
+    now: drainTimeoutController.signal,
     ask() {
       if (stopRequest.signal.aborted) return;
       stopRequest.abort();
-      setTimeout(() => now.abort(), drainMs).unref();
+      setTimeout(() => drainTimeoutController.abort(), drainMs).unref();
     },
   };
 }

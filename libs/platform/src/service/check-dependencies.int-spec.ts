@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer } from 'node:net';
-import { configurationFrom } from '../config/load-configuration.ts';
+import { buildConfigurationFromObject } from '../config/load-configuration.ts';
 import { checkDependencies } from './check-dependencies.ts';
 
 describe('an OpenID Connect provider', () => {
@@ -17,7 +17,7 @@ describe('an OpenID Connect provider', () => {
       const openid = { issuer, clientId: 'x', groups: [{ group: 'a', role: 'admin' as const }] };
       // Avoid the default Redis address.
       const redis = { url: issuer.replace('http', 'redis') };
-      const config = configurationFrom({ redis, api: { publicUrl: 'http://x', openid } });
+      const config = buildConfigurationFromObject({ redis, api: { publicUrl: 'http://x', openid } });
       const reached = await checkDependencies(config, { environment: {}, onWarning: () => undefined });
       return reached.find(({ kind }) => kind === 'openid')!.error;
     };
@@ -42,7 +42,7 @@ describe('a Redis that does not answer', () => {
     const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
     await once(server, 'listening');
     const url = `redis://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    const config = configurationFrom({ redis: { url } });
+    const config = buildConfigurationFromObject({ redis: { url } });
     const warnings: string[] = [];
     const options = { environment: {}, onWarning: (sentence: string) => warnings.push(sentence) };
     try {

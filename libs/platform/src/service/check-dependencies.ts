@@ -19,11 +19,11 @@ import { createStorePool, type StorePool } from '../stores/store-pool.ts';
 import { readDefinitionKeys } from './read-definition-keys.ts';
 import { buildRedisTlsOptions } from './create-boot.ts';
 
-export { configurationFrom, loadConfiguration } from '../config/load-configuration.ts';
+export { buildConfigurationFromObject, loadConfiguration } from '../config/load-configuration.ts';
 export { findLookAlikeNames } from '../config/cluster-definition.ts';
-export { findScheduleWarning } from '../config/schedule-warning.ts';
+export { findScheduleMissesRpoWarning } from '../config/schedule-warning.ts';
 export { PlatformError } from '../errors.ts';
-export { findChannelSettings, listChannelSettings } from '../notifications/channel-settings.ts';
+export { requireChannelSettings, listChannelSettings } from '../notifications/channel-settings.ts';
 export { requireUsableConfigurationFile } from './startup-checks.ts';
 
 /** The result of testing one dependency. */
@@ -42,7 +42,7 @@ interface ReachOptions {
 }
 
 /** Concurrency is limited, because a configuration can have hundreds of clusters. */
-const AT_ONCE = 16;
+const MAX_CONCURRENT_CHECKS = 16;
 /** The timeout of each test. */
 const TIMEOUT_MS = 15_000;
 
@@ -69,7 +69,9 @@ export async function checkDependencies(
     ...(api.openid === undefined
       ? []
       : [['openid', api.openid.issuer, () => checkOpenId(api.openid!)] as const]),
-    ...stores.names.map((name) => ['store', name, () => openStore(stores, name, config, options)] as const),
+    ...stores.names.map(
+      (name) => ['store', name, () => checkStoreAndKeys(stores, name, config, options)] as const,
+    ),
     ...webhooks.map(
       (webhook) => ['webhook', webhook.name, asAsync(() => readWebhookSecrets(webhook))] as const,
     ),
@@ -78,7 +80,7 @@ export async function checkDependencies(
     ),
   ];
   try {
-    return await mapConcurrently(checks, AT_ONCE, async ([kind, name, attempt]) => {
+    return await mapConcurrently(checks, MAX_CONCURRENT_CHECKS, async ([kind, name, attempt]) => {
       options.signal?.throwIfAborted();
       try {
         await withTimeout(attempt(), TIMEOUT_MS, noAnswerError);
@@ -86,7 +88,7 @@ export async function checkDependencies(
       } catch (error) {
         return { kind, name, error };
       }
-    }).then((results) => results.filter((each) => !isMissingDefaultRedis(each, config, options)));
+    }).then((results) => results.filter((each) => !warnIfDefaultRedisUnreachable(each, config, options)));
   } finally {
     await stores.close();
   }
@@ -96,7 +98,7 @@ export async function checkDependencies(
  * Warns and returns true if the result is an unreachable Redis at the default URL. That is not an error, because `npm
  * start` runs its own Redis.
  */
-function isMissingDefaultRedis(
+function warnIfDefaultRedisUnreachable(
   { kind, error }: DependencyResult,
   { redis }: Configuration,
   { onWarning }: Pick<ReachOptions, 'onWarning'>,
@@ -138,7 +140,7 @@ async function checkRedis({ redis: redisConfig }: Configuration): Promise<void> 
   }
 }
 
-async function openStore(
+async function checkStoreAndKeys(
   stores: StorePool,
   name: string,
   { clusters }: Configuration,
@@ -170,22 +172,23 @@ async function checkOpenId({
   clientSecretFile,
 }: NonNullable<Configuration['api']['openid']>): Promise<void> {
   if (clientSecretFile !== undefined) readSecretSync(clientSecretFile, 'api.openid.clientSecretFile');
-  const address = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
-  const answer = await outboundFetch(address, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(
+  const discoveryUrl = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
+  const response = await outboundFetch(discoveryUrl, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(
     (cause: unknown) => {
-      throw new KlosetError('openid.unreachable', `${address} does not answer.`, {
+      throw new KlosetError('openid.unreachable', `${discoveryUrl} does not answer.`, {
         advice: 'Check api.openid.issuer, and whether this machine reaches it.',
         cause,
       });
     },
   );
-  const discovery = (await answer.json().catch(() => undefined)) as { readonly issuer?: unknown } | undefined;
-  if (answer.ok && discovery?.issuer === issuer) return;
-  const issuerText =
+  const discovery = (await response.json().catch(() => undefined)) as
+    { readonly issuer?: unknown } | undefined;
+  if (response.ok && discovery?.issuer === issuer) return;
+  const errorMessage =
     typeof discovery?.issuer === 'string'
       ? `The provider calls itself ${discovery.issuer}.`
-      : `${address} is not an OpenID Connect discovery document.`;
-  throw new KlosetError('openid.other-issuer', issuerText, {
+      : `${discoveryUrl} is not an OpenID Connect discovery document.`;
+  throw new KlosetError('openid.other-issuer', errorMessage, {
     advice: 'Set api.openid.issuer to exactly the issuer that the provider reports.',
   });
 }

@@ -1,7 +1,7 @@
 import { connectRedis, type ConnectRedisOptions, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { isStorageError, type StorageErrorCode } from '@etcd-kloset/storage';
 import { normalizePem } from '@etcd-kloset/errors';
-import { type Configuration, describeConfiguration } from '../config/configuration.ts';
+import { type Configuration, redactConfigurationForLog } from '../config/configuration.ts';
 import { LiveConfiguration } from '../config/live-configuration.ts';
 import { createHealthRegistry } from '../health/health-registry.ts';
 import { createLogger, type Logger } from '../logs/logger.ts';
@@ -41,7 +41,7 @@ export async function createServiceInfrastructure({
   const config = liveConfiguration.view;
   const definitionKeys = readDefinitionKeys(service, config);
   const log = options.log ?? createLogger({ service, level: config.log.level });
-  log.debug('The configuration.', { config: describeConfiguration(config) });
+  log.debug('The configuration.', { config: redactConfigurationForLog(config) });
   const telemetry = await startTelemetry(service, env, log);
   const { metrics } = telemetry;
   const openRedis = (failFast: boolean): RedisHandle => {
@@ -64,7 +64,7 @@ export async function createServiceInfrastructure({
     stores: config.stores,
     giveUpAfterMs: config.limits.storeGiveUp,
     cache: toCacheOptions(config.limits),
-    ...observeStores(metrics, log, new FullStores(redis)),
+    ...createStoreMonitoringCallbacks(metrics, log, new FullStores(redis)),
   });
   const registry = createClusterRegistry({
     config,
@@ -122,7 +122,7 @@ export function buildRedisTlsOptions({ tls }: Configuration['redis']): Pick<Conn
 }
 
 /** Reconnection is attempted several times a second, so its errors are logged at this interval. */
-const REPEAT_MS = 10_000;
+const RECONNECT_LOG_INTERVAL_MS = 10_000;
 
 /**
  * Logs when an established Redis connection is lost and when it is back. The first connection is logged by
@@ -135,7 +135,8 @@ function connectWithLogging(
   let state: 'new' | 'ready' | 'lost' = 'new';
   let loggedAt = -Infinity;
   const handle = connect((error) => {
-    if (state === 'new' || (state === 'lost' && performance.now() - loggedAt < REPEAT_MS)) return;
+    if (state === 'new' || (state === 'lost' && performance.now() - loggedAt < RECONNECT_LOG_INTERVAL_MS))
+      return;
     state = 'lost';
     loggedAt = performance.now();
     log.warn('The connection to Redis is lost. Reconnecting.', { redis: handle.address, error });
@@ -148,10 +149,10 @@ function connectWithLogging(
 }
 
 /** Error codes that are normal results and do not count as store errors. */
-const ANSWERS: readonly StorageErrorCode[] = ['storage.not-found'];
+const EXPECTED_ERROR_CODES: readonly StorageErrorCode[] = ['storage.not-found'];
 
 /** Reports store requests to the metrics and the log, and marks a store as full. */
-function observeStores(
+function createStoreMonitoringCallbacks(
   metrics: Metrics,
   log: Logger,
   fullStores: FullStores,
@@ -159,7 +160,7 @@ function observeStores(
   return {
     onRequest({ store, operation, ms, error, bytes }) {
       metrics.storeRequest.record(ms / 1000, { store, operation });
-      if (error === undefined || (isStorageError(error) && ANSWERS.includes(error.code))) return;
+      if (error === undefined || (isStorageError(error) && EXPECTED_ERROR_CODES.includes(error.code))) return;
       metrics.storeErrors.add(1, { store, code: errorCode(error) });
       if (!isStorageError(error) || error.code !== 'storage.full') return;
       fullStores.markFull(store, error, bytes).catch((cause: unknown) => {

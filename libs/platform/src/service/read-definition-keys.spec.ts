@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { newDefinitionKeys } from '../registry/definition-signing-keys.ts';
+import { generateDefinitionKeyPair } from '../registry/definition-signing-keys.ts';
 import { type ServiceName } from './boot.ts';
 import { readDefinitionKeys } from './read-definition-keys.ts';
 
@@ -11,7 +11,7 @@ describe('the definition keys in a shared configuration', () => {
     signingKeyFile: path.join(folder, 'signing.key'),
     publicKeyFile: path.join(folder, 'signing.key.pub'),
   };
-  const pair = newDefinitionKeys();
+  const pair = generateDefinitionKeyPair();
   beforeAll(() => writeFileSync(definitions.publicKeyFile, pair.publicKey));
   afterAll(() => rmSync(folder, { recursive: true }));
   const read = (service: ServiceName) => readDefinitionKeys(service, { definitions });

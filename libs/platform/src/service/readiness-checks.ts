@@ -38,9 +38,9 @@ export function registerReadinessChecks(
     critical: true,
     freshMs: REDIS_FRESH_MS,
   });
-  const fileNames = createSecretPathRedactor(config);
+  const secretPathRedactor = createSecretPathRedactor(config);
   for (const name of listUsedStores(boot)) {
-    health.readiness(`store ${name}`, createStoreCheck(stores, name, fileNames), {
+    health.readiness(`store ${name}`, createStoreCheck(stores, name, secretPathRedactor), {
       critical: config.ops.requiredStores.includes(name),
       timeoutMs: STORE_TIMEOUT_MS,
       freshMs: STORE_FRESH_MS,
@@ -127,19 +127,19 @@ export async function probeRedisWrite({ client, prefix }: RedisHandle): Promise<
 }
 
 /**
- * Checks that a store answers. @param fileNames hides secret paths, because the health routes need no API key
+ * Checks that a store answers. @param secretPathRedactor hides secret paths, because the health routes need no API key
  */
 export function createStoreCheck(
   stores: Pick<StorePool, 'health'>,
   name: string,
-  fileNames: Pick<FileNames, 'hide'>,
+  secretPathRedactor: Pick<FileNames, 'hide'>,
 ): HealthCheck {
   return async () => {
     const { healthy, ms, kind, error } = await stores.health(name);
     if (healthy) return { kind, ms: Math.round(ms) };
     throw new KlosetError(
       error?.code ?? 'store.unhealthy',
-      fileNames.hide(error?.message ?? `${name} does not answer.`),
+      secretPathRedactor.hide(error?.message ?? `${name} does not answer.`),
       error,
     );
   };

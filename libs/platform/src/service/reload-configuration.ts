@@ -17,8 +17,8 @@ export function reloadOnChange(
   { config, live, log, metrics, stop }: Pick<Boot, 'config' | 'live' | 'log' | 'metrics' | 'stop'>,
   load: () => Configuration | Promise<Configuration>,
 ): () => void {
-  let seenVersion: string | undefined;
-  let loadedVersion: string | undefined;
+  let lastPolledFingerprint: string | undefined;
+  let loadedFingerprint: string | undefined;
 
   async function reload(isRequested: boolean): Promise<void> {
     try {
@@ -38,14 +38,14 @@ export function reloadOnChange(
   }
 
   async function reloadIfChanged(isRequested: boolean): Promise<void> {
-    const version = await readFileFingerprint(config.file);
+    const fingerprint = await readFileFingerprint(config.file);
     // Wait until the file is the same in two polls, because a partly written file can be valid yet lack half of the clusters.
-    const isSettled = version === seenVersion;
-    seenVersion = version;
-    if (version === undefined) {
+    const isUnchangedSinceLastPoll = fingerprint === lastPolledFingerprint;
+    lastPolledFingerprint = fingerprint;
+    if (fingerprint === undefined) {
       if (isRequested) log.warn('The configuration is not a regular file, and cannot be reloaded.');
-    } else if (isRequested || (isSettled && version !== loadedVersion)) {
-      loadedVersion = version;
+    } else if (isRequested || (isUnchangedSinceLastPoll && fingerprint !== loadedFingerprint)) {
+      loadedFingerprint = fingerprint;
       await reload(isRequested);
     }
   }

@@ -1,11 +1,11 @@
 import { cp } from 'node:fs/promises';
 import { type StoreConfig } from '../config/configuration.ts';
-import { configurationFrom } from '../config/load-configuration.ts';
+import { buildConfigurationFromObject } from '../config/load-configuration.ts';
 import { createLogger } from '../logs/logger.ts';
 import { LocalStore, indexStoresByName } from '../spec-support/local-store.ts';
 import { createStorePool } from '../stores/store-pool.ts';
 import { type ServiceName } from './boot.ts';
-import { requireSameKeys } from './start-service.ts';
+import { requireSameKeysForReplication } from './start-service.ts';
 
 describe('a service whose stores are replicated', () => {
   let main: LocalStore;
@@ -26,7 +26,12 @@ describe('a service whose stores are replicated', () => {
     const pool = createStorePool({ stores });
     const log = createLogger({ service, level: 'warn', destination: { write: (line) => lines.push(line) } });
     try {
-      await requireSameKeys({ service, config: { ...configurationFrom({}), stores }, stores: pool, log });
+      await requireSameKeysForReplication({
+        service,
+        config: { ...buildConfigurationFromObject({}), stores },
+        stores: pool,
+        log,
+      });
     } finally {
       await pool.close();
     }

@@ -171,11 +171,11 @@ export function installSignalAndCrashHandlers(
     });
   }
   stop.asked.addEventListener('abort', () => {
-    const limit = config.limits.drain + graceMs;
+    const forcedExitAfterMs = config.limits.drain + graceMs;
     setTimeout(() => {
-      log.error('Forced exit, because the shutdown timed out.', { limit_ms: limit });
+      log.error('Forced exit, because the shutdown timed out.', { limit_ms: forcedExitAfterMs });
       process.exit(1);
-    }, limit).unref();
+    }, forcedExitAfterMs).unref();
   });
   for (const event of ['uncaughtException', 'unhandledRejection'] as const) {
     process.on(event, (error: unknown) => {

@@ -11,7 +11,7 @@ import {
   temporaryFolder,
 } from '@etcd-kloset/testing';
 import { type ConfigurationInput } from '../config/schema/file-schema.ts';
-import { configurationFrom } from '../config/load-configuration.ts';
+import { buildConfigurationFromObject } from '../config/load-configuration.ts';
 import { type HealthReport } from '../health/health-registry.ts';
 import { createLogger } from '../logs/logger.ts';
 import { type Boot, type ServiceName } from './boot.ts';
@@ -38,7 +38,10 @@ await describeWith(requireRedis(), 'services within a process', (program) => {
   });
 
   function boot(given: ConfigurationInput = {}, name: ServiceName = 'embedded'): Promise<Boot> {
-    const config = configurationFrom({ redis: { url: redis.url }, ops: { port: 0 }, ...given }, { folder });
+    const config = buildConfigurationFromObject(
+      { redis: { url: redis.url }, ops: { port: 0 }, ...given },
+      { folder },
+    );
     const log = createLogger({ service: name, destination: { write: (line) => lines.push(line) } });
     return createServiceInfrastructure({ service: name, config, log });
   }

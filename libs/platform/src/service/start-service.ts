@@ -41,7 +41,7 @@ export async function startService(
   const shutDown = async (): Promise<void> => {
     boot.stop.ask();
     // The ops server closes after the application, so that probes work during the drain.
-    await runAllSteps(
+    await runAllStepsDespiteErrors(
       () => app?.close(),
       () => ops?.close(),
       () => boot.close(),
@@ -52,11 +52,11 @@ export async function startService(
   try {
     ops = await startOpsServer({ service, health, telemetry, log, listen: config.ops });
     log.info('Health and metrics are served.', { host: config.ops.host, port: ops.port });
-    await requireSameKeys(boot);
+    await requireSameKeysForReplication(boot);
     let interimService: Pick<RunningService, 'stop'> | undefined;
     const timer = setTimeout(
       () => (interimService = createApplication.whileWaitingForRedis?.(boot)),
-      SAY_EACH_MS,
+      WAIT_LOG_INTERVAL_MS,
     );
     const isRedisReady = await waitForRedis(boot).finally(() => {
       clearTimeout(timer);
@@ -73,7 +73,7 @@ export async function startService(
 }
 
 /** Runs all steps in order even if one fails, and then throws the first error. */
-async function runAllSteps(...steps: (() => Promise<void> | undefined)[]): Promise<void> {
+async function runAllStepsDespiteErrors(...steps: (() => Promise<void> | undefined)[]): Promise<void> {
   const errors: unknown[] = [];
   for (const step of steps) {
     try {
@@ -101,9 +101,9 @@ export function combineModules(...factories: readonly ModuleFactory[]): ModuleFa
   return (boot) => ({ module: class Together {}, imports: factories.map((factory) => factory(boot)) });
 }
 
-const SAY_EACH_MS = 10_000;
+const WAIT_LOG_INTERVAL_MS = 10_000;
 
-const TRY_EACH_MS = 1000;
+const REDIS_RETRY_INTERVAL_MS = 1000;
 
 /**
  * Waits indefinitely for a Redis that is available and does not lose jobs, and logs the wait.
@@ -119,15 +119,15 @@ async function waitForRedis(boot: Pick<Boot, 'config' | 'log' | 'redis' | 'stop'
     reason = toRedisError(error) ?? error;
   };
   redis.client.on('error', recordReason);
-  const firstLogTimer = setTimeout(logWaiting, TRY_EACH_MS);
-  const repeatLogTimer = setInterval(logWaiting, SAY_EACH_MS);
+  const firstLogTimer = setTimeout(logWaiting, REDIS_RETRY_INTERVAL_MS);
+  const repeatLogTimer = setInterval(logWaiting, WAIT_LOG_INTERVAL_MS);
   try {
     const stopOutcome = waitForAbort(stop.asked).then(() => 'ended' as const);
     for (;;) {
       const probeResult = await Promise.race([stopOutcome, probeRedis(boot)]);
       if (probeResult === 'good' || probeResult === 'ended') return probeResult === 'good';
       reason = probeResult;
-      await Promise.race([stopOutcome, sleep(TRY_EACH_MS)]);
+      await Promise.race([stopOutcome, sleep(REDIS_RETRY_INTERVAL_MS)]);
     }
   } finally {
     clearTimeout(firstLogTimer);
@@ -162,7 +162,7 @@ const TIMEOUT_MS = 5000;
  *
  * @throws PlatformError `store.other-keys`
  */
-export async function requireSameKeys({
+export async function requireSameKeysForReplication({
   service,
   config,
   stores,

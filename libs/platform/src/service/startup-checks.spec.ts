@@ -1,5 +1,5 @@
 import { type Configuration } from '../config/configuration.ts';
-import { configurationFrom } from '../config/load-configuration.ts';
+import { buildConfigurationFromObject } from '../config/load-configuration.ts';
 import { type ConfigurationInput } from '../config/schema/file-schema.ts';
 import { createLogger } from '../logs/logger.ts';
 import { type ServiceName } from './boot.ts';
@@ -15,7 +15,7 @@ interface Line {
 function collectWarnings(
   service: ServiceName,
   input: ConfigurationInput,
-  config: Configuration = configurationFrom(input),
+  config: Configuration = buildConfigurationFromObject(input),
 ): Line[] {
   const lines: Line[] = [];
   const log = createLogger({
@@ -28,13 +28,13 @@ function collectWarnings(
 }
 
 it('an empty configuration file is refused by services that need one, and the others warn', () => {
-  const config = { ...configurationFrom({}), file: '/etc/etcd-kloset.yaml', isFileEmpty: true };
+  const config = { ...buildConfigurationFromObject({}), file: '/etc/etcd-kloset.yaml', isFileEmpty: true };
   for (const service of ['api', 'snapshot-worker', 'storage-writer', undefined] as const) {
     expect(() => requireUsableConfigurationFile(config, service)).toThrow(
       'The configuration /etc/etcd-kloset.yaml has a mistake:\n  line 1, column 1: The file is empty',
     );
   }
-  expect(() => requireUsableConfigurationFile(configurationFrom({}), 'api')).not.toThrow();
+  expect(() => requireUsableConfigurationFile(buildConfigurationFromObject({}), 'api')).not.toThrow();
   for (const service of ['chunk-worker', 'embedded'] as const) {
     requireUsableConfigurationFile(config, service);
     expect(collectWarnings(service, {}, config).map(({ msg }) => msg)).toContainEqual(
@@ -44,7 +44,7 @@ it('an empty configuration file is refused by services that need one, and the ot
 });
 
 it('a retention policy that keeps nothing makes services warn and keep everything, and fails the configuration check', () => {
-  const config = configurationFrom({
+  const config = buildConfigurationFromObject({
     stores: {
       main: {
         url: '/srv/etcd',

@@ -1,12 +1,12 @@
 import { type Configuration } from '../config/configuration.ts';
 import { invalidConfigurationError, formatProblem } from '../errors.ts';
 import { findLookAlikeNames } from '../config/cluster-definition.ts';
-import { findScheduleWarning } from '../config/schedule-warning.ts';
+import { findScheduleMissesRpoWarning } from '../config/schedule-warning.ts';
 import { type Boot, type ServiceName } from './boot.ts';
 import { usesDefinitions, runsApi } from './read-definition-keys.ts';
 import { listRoles } from '../config/principal.ts';
 
-const EMPTY =
+const EMPTY_FILE_MESSAGE =
   'The file is empty, which suggests a failed copy. To use only the defaults, put a comment into it.';
 
 /**
@@ -30,7 +30,8 @@ export function requireNonEmptyConfigurationFile({
   file,
   isFileEmpty,
 }: Pick<Configuration, 'file' | 'isFileEmpty'>): void {
-  if (isFileEmpty) throw invalidConfigurationError(file, [{ path: '', line: 1, column: 1, message: EMPTY }]);
+  if (isFileEmpty)
+    throw invalidConfigurationError(file, [{ path: '', line: 1, column: 1, message: EMPTY_FILE_MESSAGE }]);
 }
 
 /** Logs the likely mistakes in the parts of a configuration that can be reloaded. */
@@ -40,7 +41,7 @@ export function logConfigurationWarnings(config: Configuration, log: Boot['log']
       configuration: config.file,
     });
   for (const cluster of Object.values(config.clusters)) {
-    const reason = findScheduleWarning(cluster);
+    const reason = findScheduleMissesRpoWarning(cluster);
     if (reason !== undefined)
       log.warn('A schedule cannot meet the RPO of its cluster.', { cluster: cluster.name, reason });
   }
@@ -49,7 +50,7 @@ export function logConfigurationWarnings(config: Configuration, log: Boot['log']
 /** Logs the startup line, and warnings about settings that are valid but probably unintended. */
 export function logStartup({ service, config, log }: Pick<Boot, 'service' | 'config' | 'log'>): void {
   log.info('Started.', { configuration: config.file ?? 'none' });
-  if (config.isFileEmpty) log.warn(EMPTY, { configuration: config.file });
+  if (config.isFileEmpty) log.warn(EMPTY_FILE_MESSAGE, { configuration: config.file });
   logConfigurationWarnings(config, log);
   for (const variable of config.unknownVariables)
     log.warn(`The variable ${variable} matches no setting.`, {

@@ -24,7 +24,7 @@ export interface FullStore {
  * The lifetime of the Redis key that marks a store as full. Every failed test write renews the key, so it expires only
  * if no storage writer tests the store.
  */
-const MARKER_MS = 15 * 60_000;
+const FULL_MARKER_TTL_MS = 15 * 60_000;
 const MIN_PROBE_BYTES = 256 * 1024;
 
 /** Which stores are full. All services share this state through Redis. */
@@ -36,33 +36,33 @@ export class FullStores {
   }
 
   async get(store: string): Promise<FullStore | undefined> {
-    const { reason, bytes } = await orRedisError(this.#redis.client.hgetall(this.#buildKey(store)));
+    const { reason, bytes } = await orRedisError(this.#redis.client.hgetall(this.#buildRedisKey(store)));
     return reason === undefined ? undefined : { error: parseFailedReason(reason), bytes: Number(bytes) };
   }
 
   /** Records a write that failed with `storage.full`, and emits `store.full` for the first one. */
   async markFull(store: string, cause: unknown, bytes = 0): Promise<void> {
     const error = toJobFailure(cause);
-    const args = [formatFailure(error), bytes, MARKER_MS];
-    if ((await runScript(this.#redis.client, MARK, this.#buildKey(store), args)) === 0)
+    const args = [formatFailure(error), bytes, FULL_MARKER_TTL_MS];
+    if ((await runScript(this.#redis.client, MARK_FULL_SCRIPT, this.#buildRedisKey(store), args)) === 0)
       await emitEvent(this.#redis, 'store.full', { store, error });
   }
 
   /** If the store is marked as full, tries a write as large as the one that failed. Success emits `store.writable`. */
   async recheck(store: string, open: () => Promise<Storage>): Promise<void> {
-    const fullRecord = await this.get(store);
-    if (fullRecord === undefined) return;
+    const storeFullState = await this.get(store);
+    if (storeFullState === undefined) return;
     try {
-      await probeWrite(await open(), 'clusters/', fullRecord.bytes);
+      await probeWrite(await open(), 'clusters/', storeFullState.bytes);
     } catch (error) {
       if (isStorageError(error) && error.code === 'storage.full') return;
       throw error;
     }
-    if ((await orRedisError(this.#redis.client.del(this.#buildKey(store)))) === 1)
+    if ((await orRedisError(this.#redis.client.del(this.#buildRedisKey(store)))) === 1)
       await emitEvent(this.#redis, 'store.writable', { store });
   }
 
-  #buildKey(store: string): string {
+  #buildRedisKey(store: string): string {
     return keys.fullStore(this.#redis.prefix, store);
   }
 }
@@ -79,7 +79,7 @@ export async function probeWrite(storage: Storage, prefix: string, bytes = 0): P
   await storage.delete(name).catch(() => undefined);
 }
 
-const MARK = redisScript(`
+const MARK_FULL_SCRIPT = redisScript(`
 local existed = redis.call('EXISTS', KEYS[1])
 local bytes = math.max(tonumber(ARGV[2]), tonumber(redis.call('HGET', KEYS[1], 'bytes') or 0))
 redis.call('HSET', KEYS[1], 'reason', ARGV[1], 'bytes', bytes)

@@ -100,7 +100,7 @@ export class PooledStore {
       return await this.#withTimeout(openPromise);
     } catch (error) {
       // Keep waiting on an attempt that hangs instead of starting another, because it may still succeed.
-      if (this.#opening === openPromise && !isHanging(error)) this.#opening = undefined;
+      if (this.#opening === openPromise && !isStoreTimeoutError(error)) this.#opening = undefined;
       throw error;
     }
   }
@@ -179,6 +179,6 @@ export function storeHangsError(store: string, ms: number): PlatformError {
   );
 }
 
-function isHanging(error: unknown): boolean {
+function isStoreTimeoutError(error: unknown): boolean {
   return error instanceof PlatformError && error.code === 'store.hangs';
 }

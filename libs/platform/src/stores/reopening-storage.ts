@@ -17,7 +17,11 @@ const CONNECTION_LOST_CODES: readonly StorageErrorCode[] = [
 ];
 
 /** The capabilities until the storage has been opened once. */
-const UNKNOWN = { durableFolders: false, exclusivePut: false, readOnlyObjects: false } as const;
+const CAPABILITIES_BEFORE_OPEN = {
+  durableFolders: false,
+  exclusivePut: false,
+  readOnlyObjects: false,
+} as const;
 
 /**
  * A storage that opens on first use and reopens after its connection is lost, so callers can keep it
@@ -35,7 +39,7 @@ export function createReopeningStorage(
   let openedStorage: Storage | undefined;
   let isClosed = false;
   /** The requests in flight, which `close` waits for. */
-  const underWay = new Set<Promise<unknown>>();
+  const requestsInFlight = new Set<Promise<unknown>>();
 
   async function getOrOpenStorage(): Promise<Storage> {
     if (isClosed) throw new StorageError('storage.closed', `The store ${url} is closed.`);
@@ -73,11 +77,11 @@ export function createReopeningStorage(
 
   async function runTrackedRequest<T>(request: (storage: Storage) => Promise<T>): Promise<T> {
     const pendingRequest = runRequest(request);
-    underWay.add(pendingRequest);
+    requestsInFlight.add(pendingRequest);
     try {
       return await pendingRequest;
     } finally {
-      underWay.delete(pendingRequest);
+      requestsInFlight.delete(pendingRequest);
     }
   }
 
@@ -92,13 +96,13 @@ export function createReopeningStorage(
   }
 
   return wrapStorage(
-    () => openedStorage ?? { url, capabilities: UNKNOWN },
+    () => openedStorage ?? { url, capabilities: CAPABILITIES_BEFORE_OPEN },
     (_operation, options, send) => runTrackedRequest((storage) => send(storage, options)),
     {
       list,
       async close() {
         isClosed = true;
-        await Promise.allSettled(underWay);
+        await Promise.allSettled(requestsInFlight);
         const lastOpening = storagePromise;
         storagePromise = openedStorage = undefined;
         // A storage that failed to open does not need to be closed.

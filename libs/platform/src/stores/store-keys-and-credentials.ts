@@ -6,11 +6,11 @@ import {
   KEYS_PREFIX,
   KlosetStoreError,
   openCredentialFile,
-  openOwnerKeys,
+  decryptMasterKeysAsOwner,
   createOwnerRing,
   readCredentialFile,
   readOwnerSecrets,
-  requireSameStore,
+  requireKeyBelongsToStore,
   type Store,
 } from '@etcd-kloset/kloset';
 import { decodeText, withoutLineEnding } from '@etcd-kloset/errors';
@@ -28,7 +28,7 @@ interface KeptRing {
 }
 
 /** The owner's key files are in the store. They are listed at most this often to detect a rotation. */
-const LOOK_EVERY_MS = 5 * 60_000;
+const KEY_LISTING_INTERVAL_MS = 5 * 60_000;
 
 /** The keys of one store that the configuration names: read when needed, and again when their files change. */
 export class StoreKeys {
@@ -44,25 +44,27 @@ export class StoreKeys {
 
   /** Checks the files on every call, so that removing an owner key takes effect immediately. */
   hasKeyFor(purpose: StoreNeed): boolean {
-    const role = this.#chooseRole(purpose);
+    const role = this.#chooseKeyRole(purpose);
     if (role === undefined) return false;
     // Services can share a configuration without sharing all of its files.
     return (
-      purpose === 'read' || purpose === 'backup' || this.#listRoleFiles(role).some((file) => existsSync(file))
+      purpose === 'read' ||
+      purpose === 'backup' ||
+      this.#listKeyFilesForRole(role).some((file) => existsSync(file))
     );
   }
 
   /** @throws PlatformError `store.no-key`, KlosetStoreError `key.*` */
   async openKeyRing(store: Store, purpose: StoreNeed): Promise<KeyRing> {
-    const role = this.#chooseRole(purpose);
+    const role = this.#chooseKeyRole(purpose);
     if (purpose === 'decrypt' && !this.hasKeyFor(purpose)) throw this.#needsOwnerKeyError();
     if (purpose === 'keep' && !this.hasKeyFor(purpose)) throw this.#needsMaintenanceKeyError();
     if (role === undefined) throw this.#noKeyError();
     const keyFileNames = role === 'owner' ? await this.#readKeyFileNames(store) : '';
-    const stamp = `${await fingerprintFiles(this.#listRoleFiles(role))} ${keyFileNames}`;
-    const keptRing = this.#keptRings.get(role);
-    if (keptRing?.stamp === stamp) return keptRing.ring;
-    const newRing: KeptRing = { stamp, ring: this.#readRing(store, role) };
+    const keyFilesFingerprint = `${await fingerprintFiles(this.#listKeyFilesForRole(role))} ${keyFileNames}`;
+    const cachedRing = this.#keptRings.get(role);
+    if (cachedRing?.stamp === keyFilesFingerprint) return cachedRing.ring;
+    const newRing: KeptRing = { stamp: keyFilesFingerprint, ring: this.#readRing(store, role) };
     this.#keptRings.set(role, newRing);
     try {
       return await newRing.ring;
@@ -74,7 +76,7 @@ export class StoreKeys {
 
   async #readKeyFileNames({ storage }: Store): Promise<string> {
     const now = performance.now();
-    if (this.#keyFiles === undefined || now - this.#keyFiles.lookedAt > LOOK_EVERY_MS) {
+    if (this.#keyFiles === undefined || now - this.#keyFiles.lookedAt > KEY_LISTING_INTERVAL_MS) {
       const names: string[] = [];
       for await (const { name } of storage.list(KEYS_PREFIX)) names.push(name);
       this.#keyFiles = { names: names.join(' '), lookedAt: now };
@@ -87,9 +89,9 @@ export class StoreKeys {
    * needs the store's key files.
    */
   async ringWithoutStore(): Promise<KeyRing | undefined> {
-    const role = this.#chooseRole('read');
+    const role = this.#chooseKeyRole('read');
     if (role === undefined || role === 'owner') return undefined;
-    const [file] = this.#listRoleFiles(role);
+    const [file] = this.#listKeyFilesForRole(role);
     return (
       (await this.#keptRings.get(role)?.ring) ??
       createCredentialRing((await readCredentialFile(file!)).credential)
@@ -97,7 +99,7 @@ export class StoreKeys {
   }
 
   /** The least privileged configured key that suffices. */
-  #chooseRole(purpose: StoreNeed): Role | undefined {
+  #chooseKeyRole(purpose: StoreNeed): Role | undefined {
     const { writerKeyFile, maintenanceKeyFile, identityFile, passphraseFile } = this.#config;
     const fileExists = (file: string | undefined): boolean => file !== undefined && existsSync(file);
     const owner = identityFile !== undefined || passphraseFile !== undefined ? 'owner' : undefined;
@@ -115,7 +117,7 @@ export class StoreKeys {
     return writerKeyFile !== undefined ? 'writer' : owner;
   }
 
-  #listRoleFiles(role: Role): string[] {
+  #listKeyFilesForRole(role: Role): string[] {
     const { writerKeyFile, maintenanceKeyFile, identityFile, passphraseFile } = this.#config;
     const files = {
       writer: [writerKeyFile],
@@ -128,13 +130,13 @@ export class StoreKeys {
   async #readRing(store: Store, role: Role): Promise<KeyRing> {
     const { identityFile, passphraseFile } = this.#config;
     if (role !== 'owner')
-      return openCredentialFile(store, this.#listRoleFiles(role)[0]!, role, this.#onWarning);
+      return openCredentialFile(store, this.#listKeyFilesForRole(role)[0]!, role, this.#onWarning);
     await this.#requireExpectedStore(store);
     const secrets = await readOwnerSecrets(
       { identityFiles: toFileList(identityFile), passphraseFiles: toFileList(passphraseFile) },
       this.#onWarning,
     );
-    return createOwnerRing(await openOwnerKeys(store, secrets));
+    return createOwnerRing(await decryptMasterKeysAsOwner(store, secrets));
   }
 
   /**
@@ -145,7 +147,11 @@ export class StoreKeys {
     const { name, id, writerKeyFile, maintenanceKeyFile } = this.#config;
     const otherRing = await this.ringWithoutStore().catch(() => undefined);
     if (otherRing !== undefined)
-      requireSameStore(store, otherRing, (otherRing.role === 'keeper' ? maintenanceKeyFile : writerKeyFile)!);
+      requireKeyBelongsToStore(
+        store,
+        otherRing,
+        (otherRing.role === 'keeper' ? maintenanceKeyFile : writerKeyFile)!,
+      );
     else if (id === undefined) {
       this.#onWarning(
         `The id of the store is not pinned, so a substituted store would go unnoticed: add id: "${store.id}" to stores.${name}.`,
@@ -155,7 +161,7 @@ export class StoreKeys {
 
   #needsOwnerKeyError(): KlosetStoreError {
     const { name } = this.#config;
-    const files = this.#listRoleFiles('owner');
+    const files = this.#listKeyFilesForRole('owner');
     if (files.length > 0) {
       return new KlosetStoreError(
         'key.needs-owner',
@@ -216,10 +222,10 @@ async function fingerprintFiles(files: readonly string[]): Promise<string> {
 }
 
 /** Credential files are reread at this interval, so that a changed secret takes effect quickly. */
-const FILES_LAST_MS = 60_000;
+const CREDENTIAL_REREAD_MS = 60_000;
 
 /** The AWS client refreshes credentials this long before they expire. */
-const EARLY_MS = 5 * 60_000;
+const AWS_REFRESH_MARGIN_MS = 5 * 60_000;
 
 /**
  * Reads a store's S3 credentials. The AWS client calls it whenever it needs them.
@@ -230,15 +236,17 @@ export async function s3Credentials(
   { name, from, accessKeyId, secretAccessKey, sessionToken }: S3SignIn & Pick<StoreConfig, 'name'>,
   environment: Readonly<Record<string, string | undefined>> = process.env,
 ): Promise<S3Credentials> {
-  const readText = (where: string): Promise<string> =>
+  const readText = (fileOrVariable: string): Promise<string> =>
     from === 'files'
-      ? readCredentialText(where, name)
-      : Promise.resolve(readCredentialVariable(environment, where, name));
+      ? readCredentialText(fileOrVariable, name)
+      : Promise.resolve(readCredentialVariable(environment, fileOrVariable, name));
   return {
     accessKeyId: await readText(accessKeyId),
     secretAccessKey: await readText(secretAccessKey),
     ...(sessionToken === undefined ? {} : { sessionToken: await readText(sessionToken) }),
-    ...(from === 'files' ? { expiration: new Date(Date.now() + EARLY_MS + FILES_LAST_MS) } : {}),
+    ...(from === 'files'
+      ? { expiration: new Date(Date.now() + AWS_REFRESH_MARGIN_MS + CREDENTIAL_REREAD_MS) }
+      : {}),
   };
 }
 

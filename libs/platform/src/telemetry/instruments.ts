@@ -94,21 +94,21 @@ export function defineHistogram<const Labels extends readonly string[]>(
   return { kind: 'histogram', name, labels, help, buckets };
 }
 
-/** Creates the instruments of a table. `failed` is called when a gauge's callback throws. */
+/** Creates the instruments of a table. `onObserveError` is called when a gauge's callback throws. */
 export function createInstruments<Table extends Record<string, Metric>>(
   meter: Meter,
   table: Table,
-  failed: (metric: string, error: unknown) => void,
+  onObserveError: (metric: string, error: unknown) => void,
 ): InstrumentsOf<Table> {
   return Object.fromEntries(
-    Object.entries(table).map(([key, metric]) => [key, createInstrument(meter, metric, failed)]),
+    Object.entries(table).map(([key, metric]) => [key, createInstrument(meter, metric, onObserveError)]),
   ) as InstrumentsOf<Table>;
 }
 
 function createInstrument(
   meter: Meter,
   metric: Metric,
-  failed: (metric: string, error: unknown) => void,
+  onObserveError: (metric: string, error: unknown) => void,
 ): Counter<[]> | Gauge<[]> | Histogram<[]> {
   const options = { description: metric.help, unit: toUcumUnit(metric.name) };
   if (metric.kind === 'counter') {
@@ -128,12 +128,12 @@ function createInstrument(
       ? meter.createObservableGauge(metric.name, options)
       : meter.createObservableCounter(metric.name, options);
   return {
-    observe(look) {
+    observe(readSamples) {
       const observeSamples = async (result: { observe(value: number, attributes?: Attributes): void }) => {
         try {
-          for (const { value, labels } of await look()) result.observe(value, labels);
+          for (const { value, labels } of await readSamples()) result.observe(value, labels);
         } catch (error) {
-          failed(metric.name, error);
+          onObserveError(metric.name, error);
         }
       };
       instrument.addCallback(observeSamples);

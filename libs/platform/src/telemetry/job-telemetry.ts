@@ -31,29 +31,36 @@ export const CHUNKS_IN_TRACE = 32;
  * @param sequence the job's number, from 0
  */
 export function traceFanOutJob<T>(sequence: number, enqueue: () => T): T {
-  return sequence < CHUNKS_IN_TRACE ? enqueue() : context.with(withLinkedFlag(context.active()), enqueue);
+  return sequence < CHUNKS_IN_TRACE
+    ? enqueue()
+    : context.with(withSeparateTraceFlag(context.active()), enqueue);
 }
 
 const LINKED_CONTEXT_KEY = createContextKey('etcd-kloset.linked');
 
-function hasLinkedFlag(at: Context): boolean {
-  return at.getValue(LINKED_CONTEXT_KEY) === true;
+function hasSeparateTraceFlag(traceContext: Context): boolean {
+  return traceContext.getValue(LINKED_CONTEXT_KEY) === true;
 }
 
-function withLinkedFlag(at: Context): Context {
-  return at.setValue(LINKED_CONTEXT_KEY, true);
+function withSeparateTraceFlag(traceContext: Context): Context {
+  return traceContext.setValue(LINKED_CONTEXT_KEY, true);
 }
 
-function withoutLinkedFlag(at: Context): Context {
-  return at.deleteValue(LINKED_CONTEXT_KEY);
+function withoutSeparateTraceFlag(traceContext: Context): Context {
+  return traceContext.deleteValue(LINKED_CONTEXT_KEY);
 }
 
 /** The errors with which a processor tells BullMQ that its job continues later. */
-const CONTINUES_LATER = new Set(['WaitingChildrenError', 'WaitingError', 'DelayedError', 'RateLimitError']);
+const JOB_DEFERRAL_ERRORS = new Set([
+  'WaitingChildrenError',
+  'WaitingError',
+  'DelayedError',
+  'RateLimitError',
+]);
 
 type AnyJob = Pick<Job, 'id' | 'queueName' | 'attemptsMade' | 'opts'> & { readonly data: unknown };
 
-const SUBJECTS = new Set([
+const IDENTIFYING_FIELDS = new Set([
   'request',
   'backup',
   'attempt',
@@ -71,14 +78,14 @@ const SUBJECTS = new Set([
  * before BullMQ reduces it to one line.
  */
 export async function withJobContext<T>(log: Logger, job: AnyJob, work: () => Promise<T>): Promise<T> {
-  const subjects = extractIdentifyingFields(job.data);
+  const identifyingFields = extractIdentifyingFields(job.data);
   const span = trace.getActiveSpan();
-  for (const [name, value] of Object.entries(subjects)) span?.setAttribute(`kloset.${name}`, value);
-  return withLogFields({ queue: job.queueName, job: job.id, ...subjects }, async () => {
+  for (const [name, value] of Object.entries(identifyingFields)) span?.setAttribute(`kloset.${name}`, value);
+  return withLogFields({ queue: job.queueName, job: job.id, ...identifyingFields }, async () => {
     try {
       return await work();
     } catch (error) {
-      if (error instanceof Error && CONTINUES_LATER.has(error.name)) throw error;
+      if (error instanceof Error && JOB_DEFERRAL_ERRORS.has(error.name)) throw error;
       if (span !== undefined) failSpan(span, error);
       const fields = { tries: job.attemptsMade + 1, tries_at_most: job.opts.attempts ?? 1, error };
       const code = isKlosetError(error) ? error.code : undefined;
@@ -104,7 +111,7 @@ function extractIdentifyingFields(data: unknown): Record<string, string | number
 }
 
 function isIdentifyingField(name: string, value: unknown): boolean {
-  return SUBJECTS.has(name) && (typeof value === 'string' || typeof value === 'number');
+  return IDENTIFYING_FIELDS.has(name) && (typeof value === 'string' || typeof value === 'number');
 }
 
 /** The metadata key that marks a job as linked, next to the W3C trace headers. */
@@ -124,24 +131,24 @@ export function createJobTelemetry(tracer: Tracer): BullMQTelemetry<Context> {
         if (options?.kind === JobSpanKind.CONSUMER) {
           return new RecordedJobSpan(startProcessingSpan(tracer, name, parent));
         }
-        const isPut = options?.kind === JobSpanKind.PRODUCER;
-        if (!isPut || hasLinkedFlag(parent ?? contextManager.active())) return NO_JOB_SPAN;
+        const isEnqueue = options?.kind === JobSpanKind.PRODUCER;
+        if (!isEnqueue || hasSeparateTraceFlag(parent ?? contextManager.active())) return NO_JOB_SPAN;
         return new RecordedJobSpan(tracer.startSpan(name, { kind: SpanKind.PRODUCER }, parent));
       },
     },
     contextManager: {
-      with: (at, work) => contextManager.with(at as Context, work),
+      with: (traceContext, work) => contextManager.with(traceContext as Context, work),
       active: () => contextManager.active(),
       root: () => ROOT_CONTEXT,
-      getMetadata(at: Context) {
-        const metadata = contextManager.getMetadata(at);
-        if (!hasLinkedFlag(at)) return metadata;
+      getMetadata(traceContext: Context) {
+        const metadata = contextManager.getMetadata(traceContext);
+        if (!hasSeparateTraceFlag(traceContext)) return metadata;
         return JSON.stringify({ ...(JSON.parse(metadata) as object), [LINK]: '1' });
       },
       // Ignore the worker's current context, which is unrelated to its next job.
       fromMetadata(_active: Context, metadata: string) {
         const sender = contextManager.fromMetadata(ROOT_CONTEXT, metadata);
-        return LINK in (JSON.parse(metadata) as object) ? withLinkedFlag(sender) : sender;
+        return LINK in (JSON.parse(metadata) as object) ? withSeparateTraceFlag(sender) : sender;
       },
     },
   };
@@ -150,7 +157,8 @@ export function createJobTelemetry(tracer: Tracer): BullMQTelemetry<Context> {
 function startProcessingSpan(tracer: Tracer, name: string, sender = ROOT_CONTEXT) {
   const kind = SpanKind.CONSUMER;
   const senderContext = trace.getSpanContext(sender);
-  if (senderContext === undefined || !hasLinkedFlag(sender)) return tracer.startSpan(name, { kind }, sender);
+  if (senderContext === undefined || !hasSeparateTraceFlag(sender))
+    return tracer.startSpan(name, { kind }, sender);
   return tracer.startSpan(name, { kind, links: [{ context: senderContext }] }, ROOT_CONTEXT);
 }
 
@@ -163,8 +171,8 @@ type Attributes = Parameters<JobSpan['setAttributes']>[0];
 /** A span for adding or processing a job. It omits the job's result and records its failure. */
 class RecordedJobSpan extends BullMQOTelSpan {
   /** Jobs that this job adds join its trace, even if that trace is linked to another. */
-  override setSpanOnContext(at: Context): Context {
-    return super.setSpanOnContext(withoutLinkedFlag(at));
+  override setSpanOnContext(traceContext: Context): Context {
+    return super.setSpanOnContext(withoutSeparateTraceFlag(traceContext));
   }
 
   override addEvent(name: string, attributes: Attributes = {}): void {
@@ -183,7 +191,7 @@ const doNothing = (): void => undefined;
 
 /** A no-op span that leaves the trace unchanged. */
 const NO_JOB_SPAN: JobSpan<Context> = {
-  setSpanOnContext: (at) => at,
+  setSpanOnContext: (traceContext) => traceContext,
   setAttribute: doNothing,
   setAttributes: doNothing,
   addEvent: doNothing,

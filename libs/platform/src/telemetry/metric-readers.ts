@@ -58,11 +58,11 @@ async function createOtlpExporter(env: NodeJS.ProcessEnv): Promise<PushMetricExp
         ? await import('@opentelemetry/exporter-metrics-otlp-http')
         : await import('@opentelemetry/exporter-metrics-otlp-proto');
   const exporter: PushMetricExporter = new OTLPMetricExporter();
-  const preferred = exporter.selectAggregationTemporality?.bind(exporter);
+  const selectExporterTemporality = exporter.selectAggregationTemporality?.bind(exporter);
   exporter.selectAggregationTemporality = (type) =>
     type === InstrumentType.OBSERVABLE_GAUGE
       ? selectTemporality(type)
-      : (preferred?.(type) ?? selectTemporality(type));
+      : (selectExporterTemporality?.(type) ?? selectTemporality(type));
   return exporter;
 }
 

@@ -8,11 +8,11 @@ import {
 } from './instruments.ts';
 
 /** Histogram buckets in seconds, for the waiting time of jobs and the duration of stages. */
-const WAITS = [0.01, 0.05, 0.1, 0.5, 1, 5, 15, 60, 300, 1800, 7200];
+const JOB_WAIT_BUCKETS = [0.01, 0.05, 0.1, 0.5, 1, 5, 15, 60, 300, 1800, 7200];
 
-const STAGES = [0.01, 0.05, 0.1, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600];
+const STAGE_DURATION_BUCKETS = [0.01, 0.05, 0.1, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600];
 
-const REQUESTS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
+const REQUEST_DURATION_BUCKETS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
 
 /**
  * All metrics with their Prometheus names. Labels hold configured names, codes and fixed words, and never
@@ -54,7 +54,7 @@ export const METRICS = {
   }),
   stageDuration: defineHistogram('kloset_stage_duration_seconds', ['stage'], {
     help: 'How long a stage of a backup took. The stage is "read", "seal", "put" or "commit".',
-    buckets: STAGES,
+    buckets: STAGE_DURATION_BUCKETS,
   }),
   streamBytes: defineCounter('kloset_stream_bytes_total', [], { help: 'Bytes that etcd streamed.' }),
   storedBytes: defineCounter('kloset_stored_bytes_total', [], {
@@ -126,7 +126,7 @@ export const METRICS = {
   }),
   jobWait: defineHistogram('kloset_job_wait_seconds', ['queue'], {
     help: 'How long jobs waited before a worker took them.',
-    buckets: WAITS,
+    buckets: JOB_WAIT_BUCKETS,
   }),
   jobRetries: defineCounter('kloset_job_retries_total', ['queue'], {
     help: 'Failed attempts that will be retried.',
@@ -146,7 +146,7 @@ export const METRICS = {
   }),
   storeRequest: defineHistogram('kloset_store_request_seconds', ['store', 'operation'], {
     help: 'How long a store took to answer, by operation.',
-    buckets: REQUESTS,
+    buckets: REQUEST_DURATION_BUCKETS,
   }),
   storeErrors: defineCounter('kloset_store_errors_total', ['store', 'code'], {
     help: 'Errors of a store, by code.',
@@ -168,7 +168,7 @@ export const METRICS = {
   }),
   apiRequest: defineHistogram('kloset_api_request_seconds', ['method', 'route', 'status'], {
     help: 'How long the API took to answer, by the pattern of the route.',
-    buckets: REQUESTS,
+    buckets: REQUEST_DURATION_BUCKETS,
   }),
   reloadFailed: defineGauge('kloset_config_reload_failed', [], {
     help: '1 if the configuration file is invalid and the process still uses the previous one, otherwise 0.',
@@ -195,7 +195,7 @@ export type Metrics = InstrumentsOf<typeof METRICS>;
 const RESOLUTION_MS = 10;
 
 /** Registers the process metrics. @returns a function that unregisters them */
-export function observeProcess(metrics: Metrics): () => void {
+export function registerProcessMetrics(metrics: Metrics): () => void {
   const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   delay.enable();
   const toUnlabelledSample = (value: number) => [{ value, labels: {} }];
@@ -216,7 +216,7 @@ export function observeProcess(metrics: Metrics): () => void {
     }),
   ];
   return () => {
-    for (const end of stopCallbacks) end();
+    for (const stopObserving of stopCallbacks) stopObserving();
     delay.disable();
   };
 }

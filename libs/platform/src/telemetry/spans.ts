@@ -65,9 +65,9 @@ export function createTracingMiddleware(
 ): (request: IncomingMessage, response: ServerResponse, next: () => void) => void {
   return (request, response, next) => {
     const method = request.method ?? 'GET';
-    const sender = propagation.extract(ROOT_CONTEXT, request.headers);
+    const callerContext = propagation.extract(ROOT_CONTEXT, request.headers);
     const attributes = { 'http.request.method': method };
-    const span = tracer.startSpan(method, { kind: SpanKind.SERVER, attributes }, sender);
+    const span = tracer.startSpan(method, { kind: SpanKind.SERVER, attributes }, callerContext);
     response.once('close', () => {
       const route = routeOf(request);
       if (route !== undefined) span.setAttribute('http.route', route).updateName(`${method} ${route}`);
@@ -75,6 +75,6 @@ export function createTracingMiddleware(
       if (response.statusCode >= 500) span.setStatus({ code: SpanStatusCode.ERROR });
       span.end();
     });
-    context.with(trace.setSpan(sender, span), next);
+    context.with(trace.setSpan(callerContext, span), next);
   };
 }

@@ -7,8 +7,8 @@ import { type Logger } from '../logs/logger.ts';
 import { createInstruments } from './instruments.ts';
 import { createJobTelemetry } from './job-telemetry.ts';
 import { createOtlpReaders, parsePositive, TextReader } from './metric-readers.ts';
-import { type Metrics, METRICS, observeProcess } from './metrics.ts';
-import { describeResource, startTracing } from './tracing.ts';
+import { type Metrics, METRICS, registerProcessMetrics } from './metrics.ts';
+import { buildOtelResource, startTracing } from './tracing.ts';
 
 /** Traces and metrics of one process. */
 export interface Telemetry {
@@ -38,18 +38,18 @@ export async function startTelemetry(
 ): Promise<Telemetry> {
   const endTracing = await startTracing(service, env, log);
   const reader = new TextReader();
-  const meters = new MeterProvider({
-    resource: await describeResource(service),
+  const meterProvider = new MeterProvider({
+    resource: await buildOtelResource(service),
     readers: [reader, ...(await createOtlpReaders(env))],
   });
-  const meter = meters.getMeter(NAME);
+  const meter = meterProvider.getMeter(NAME);
   const metrics = createInstruments(meter, METRICS, (metric, error) => {
     log.warn('A metric could not be read.', { metric, error });
   });
-  const endProcess = observeProcess(metrics);
+  const stopProcessMetrics = registerProcessMetrics(metrics);
   const tracer = trace.getTracer(NAME);
   // No name prefix and no constant labels.
-  const text = new PrometheusSerializer('', false, undefined, true, true);
+  const prometheusSerializer = new PrometheusSerializer('', false, undefined, true, true);
   return {
     tracer,
     meter,
@@ -59,11 +59,11 @@ export async function startTelemetry(
       const { resourceMetrics, errors } = await reader.collect();
       for (const error of errors) log.warn('Not all metrics could be read.', { error });
       // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- the same enum, of another copy of the package
-      return text.serialize(resourceMetrics);
+      return prometheusSerializer.serialize(resourceMetrics);
     },
     async shutdown() {
-      endProcess();
-      const pendingFlush = Promise.all([meters.shutdown(), endTracing?.()]);
+      stopProcessMetrics();
+      const pendingFlush = Promise.all([meterProvider.shutdown(), endTracing?.()]);
       await flushWithTimeout(
         pendingFlush,
         parsePositive(env.OTEL_EXPORTER_OTLP_TIMEOUT) ?? FLUSH_TIMEOUT_MS,

@@ -41,7 +41,7 @@ async function startSdk(service: string, log: Logger): Promise<() => Promise<voi
   // Loaded lazily, because the SDK is slow to load and usually unused.
   const { NodeSDK } = await import('@opentelemetry/sdk-node');
   const sdk = new NodeSDK({
-    resource: await describeResource(service),
+    resource: await buildOtelResource(service),
     autoDetectResources: false,
     // Metrics and logs are set up separately.
     metricReaders: [],
@@ -78,7 +78,7 @@ function createDiagnosticsLogger(log: Logger): Parameters<typeof diag.setLogger>
 }
 
 /** Describes this process. `OTEL_SERVICE_NAME` and `OTEL_RESOURCE_ATTRIBUTES` override the defaults. */
-export async function describeResource(service: string): Promise<Resource> {
+export async function buildOtelResource(service: string): Promise<Resource> {
   const resource = defaultResource()
     .merge(
       resourceFromAttributes({

@@ -16,7 +16,7 @@ interface BackgroundOptions {
   readonly everyMs: number;
 }
 
-const LEAST_AFTER_ERROR_MS = 1000;
+const MIN_PAUSE_AFTER_ERROR_MS = 1000;
 
 export interface Rounds extends Background {
   /** Starts the next round now, or right after the current one. */
@@ -50,7 +50,7 @@ export function startBackgroundLoop(
         if (message !== lastError)
           log.warn('A background task failed and will be retried.', { task: name, error });
         lastError = message;
-        pause = Math.max(everyMs, LEAST_AFTER_ERROR_MS);
+        pause = Math.max(everyMs, MIN_PAUSE_AFTER_ERROR_MS);
       }
       if (!isWoken) await sleep(pause, undefined, { signal: pauseController.signal }).catch(() => undefined);
       isWoken = false;

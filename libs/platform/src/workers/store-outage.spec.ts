@@ -1,6 +1,6 @@
 import { KlosetError } from '@etcd-kloset/errors';
 import { StorageError, type StorageErrorCode } from '@etcd-kloset/storage';
-import { isStoreOutage, resolveOutageDeadline, outageError } from './store-outage.ts';
+import { isStoreOutage, resolveOutageDeadline, makeOutageRetryableUntil } from './store-outage.ts';
 
 const failed = (code: StorageErrorCode, retryable = false): StorageError =>
   new StorageError(code, 'It fails.', { retryable, advice: 'Repair it.' });
@@ -11,8 +11,12 @@ describe('a store that fails', () => {
     (code) => {
       const error = failed(code);
       expect(isStoreOutage(error)).toBe(true);
-      expect(outageError(error, 1000, 999)).toMatchObject({ code, retryable: true, advice: 'Repair it.' });
-      expect(outageError(error, 1000, 1000)).toMatchObject({ code, retryable: false });
+      expect(makeOutageRetryableUntil(error, 1000, 999)).toMatchObject({
+        code,
+        retryable: true,
+        advice: 'Repair it.',
+      });
+      expect(makeOutageRetryableUntil(error, 1000, 1000)).toMatchObject({ code, retryable: false });
     },
   );
 
@@ -27,7 +31,7 @@ describe('a store that fails', () => {
       new Error('x'),
     ]) {
       expect(isStoreOutage(error)).toBe(false);
-      expect(outageError(error, 1000, 0)).toBe(error);
+      expect(makeOutageRetryableUntil(error, 1000, 0)).toBe(error);
     }
   });
 });

@@ -72,7 +72,7 @@ export async function resolveOutageDeadline<Data extends { readonly outageSince?
 }
 
 /** Makes an outage error retryable until `deadline`, and final afterwards. */
-export function outageError(error: unknown, deadline: number, now = Date.now()): unknown {
+export function makeOutageRetryableUntil(error: unknown, deadline: number, now = Date.now()): unknown {
   if (!(error instanceof KlosetError) || !isStoreOutage(error)) return error;
   const { code, message, advice, context } = error as KlosetError;
   return new KlosetError(code, message, { advice, context, retryable: now < deadline, cause: error.cause });

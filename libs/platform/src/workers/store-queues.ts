@@ -17,17 +17,20 @@ export interface StoreQueues<Name extends QueueName> {
   close(): Promise<void>;
 }
 
-/** @param nameOf the name of a store's queue */
+/** @param getQueueName the name of a store's queue */
 export function openPerStoreQueues<Name extends QueueName>(
   { log, redis, stores, telemetry }: Pick<Boot, 'log' | 'redis' | 'stores' | 'telemetry'>,
-  nameOf: (place: { readonly kind: ReturnType<StorePool['config']>['kind']; readonly store: string }) => Name,
+  getQueueName: (place: {
+    readonly kind: ReturnType<StorePool['config']>['kind'];
+    readonly store: string;
+  }) => Name,
 ): StoreQueues<Name> {
   const openQueues = new Map<string, JobQueue<Name>>();
   return {
     of: (store) => {
       const queue =
         openQueues.get(store) ??
-        openQueue(redis, nameOf({ kind: stores.config(store).kind, store }), {
+        openQueue(redis, getQueueName({ kind: stores.config(store).kind, store }), {
           telemetry: telemetry.bullmq,
           onError: (error) => log.warn('A queue reported an error.', { store, error }),
         });

@@ -6,7 +6,7 @@ import { type Check } from '../check-result.ts';
  * How many of the newest snapshots are examined. A snapshot taken with a wrong clock can sort after the new
  * one.
  */
-const NEWEST = 3;
+const NEWEST_SNAPSHOT_COUNT = 3;
 
 /**
  * Checks that the store has a snapshot of the running etcd cluster. A recovered cluster has a new id, so older snapshots do not count.
@@ -29,7 +29,7 @@ export async function checkBackups(
     const { snapshots } = await listClusterObjects(cluster);
     for (const id of snapshots
       .filter((id) => !isBackdatedId(id))
-      .slice(-NEWEST)
+      .slice(-NEWEST_SNAPSHOT_COUNT)
       .reverse()) {
       const { etcd, time, proof, attachments } = await readSummary(cluster, id);
       // Only the Helm chart encrypts host files before it attaches them, so such an attachment shows that the chart

@@ -18,7 +18,7 @@ interface EndpointSlice {
   readonly ports?: readonly { readonly port: number }[] | null;
 }
 
-const LEADERS = ['kube-controller-manager', 'kube-scheduler'];
+const LEADER_LEASE_NAMES = ['kube-controller-manager', 'kube-scheduler'];
 /**
  * A kubelet sends this request before it starts a pod. An API server reports that it is ready before its watch cache
  * has loaded the ConfigMaps, and rejects the request until then.
@@ -47,8 +47,8 @@ export class KubernetesChecks {
   async run(): Promise<Check[]> {
     const checks = [
       ['api-server', () => this.#checkApiServers()],
-      ['service', () => this.#checkService()],
-      ['leaders', () => this.#checkLeaders()],
+      ['service', () => this.#checkServiceEndpoints()],
+      ['leaders', () => this.#checkLeaderLeases()],
       ['nodes', () => this.#checkNodes()],
     ] as const;
     return Promise.all(
@@ -92,8 +92,8 @@ export class KubernetesChecks {
     );
   }
 
-  async #checkService(): Promise<Result> {
-    const slice = await this.#read<EndpointSlice>(
+  async #checkServiceEndpoints(): Promise<Result> {
+    const slice = await this.#getFromAnyApiServer<EndpointSlice>(
       '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes',
     );
     const addresses = (slice.endpoints ?? []).flatMap((endpoint) => endpoint.addresses);
@@ -115,10 +115,11 @@ export class KubernetesChecks {
     );
   }
 
-  async #checkLeaders(): Promise<Result> {
+  async #checkLeaderLeases(): Promise<Result> {
     const renewedLeases = await this.#listRenewedLeases('kube-system');
-    const missingLeaders = LEADERS.filter((name) => !renewedLeases.has(name));
-    if (missingLeaders.length === 0) return passedOutcome(`${formatNameList(LEADERS)} renew their leases`);
+    const missingLeaders = LEADER_LEASE_NAMES.filter((name) => !renewedLeases.has(name));
+    if (missingLeaders.length === 0)
+      return passedOutcome(`${formatNameList(LEADER_LEASE_NAMES)} renew their leases`);
     return failedOutcome(
       `no ${missingLeaders.join(' or ')} renews its lease`,
       'Read its log on a control-plane host (`crictl logs`).',
@@ -127,29 +128,33 @@ export class KubernetesChecks {
 
   async #checkNodes(): Promise<Result> {
     const renewedLeases = await this.#listRenewedLeases('kube-node-lease');
-    const { items } = await this.#read<{ items: Pick<Lease, 'metadata'>[] | null }>('/api/v1/nodes');
+    const { items } = await this.#getFromAnyApiServer<{ items: Pick<Lease, 'metadata'>[] | null }>(
+      '/api/v1/nodes',
+    );
     const nodes = (items ?? []).map(({ metadata }) => metadata.name);
-    const silentNodes = nodes.filter((name) => !renewedLeases.has(name));
-    const unexpectedNodes = silentNodes.filter((name) => !this.#leftBehind.includes(name));
+    const nodesNotRenewingLease = nodes.filter((name) => !renewedLeases.has(name));
+    const unexpectedlyDownNodes = nodesNotRenewingLease.filter((name) => !this.#leftBehind.includes(name));
     if (nodes.length === 0)
       return failedOutcome('the cluster has no nodes', 'etcd may be empty: recover from a snapshot.');
-    if (unexpectedNodes.length > 0) {
+    if (unexpectedlyDownNodes.length > 0) {
       return failedOutcome(
-        `no kubelet renews the lease of ${formatNameList(unexpectedNodes)}`,
+        `no kubelet renews the lease of ${formatNameList(unexpectedlyDownNodes)}`,
         'Run `systemctl restart kubelet` there. If a node is gone for good, run `kubectl delete node NAME`.',
       );
     }
-    const detail = `the kubelets of ${plural(nodes.length - silentNodes.length, 'node')} renew their leases`;
-    if (silentNodes.length === 0) return passedOutcome(detail);
+    const detail = `the kubelets of ${plural(nodes.length - nodesNotRenewingLease.length, 'node')} renew their leases`;
+    if (nodesNotRenewingLease.length === 0) return passedOutcome(detail);
     return {
       status: 'warning',
-      detail: `${detail}; ${formatNameList(silentNodes)} did not take part in the recovery`,
+      detail: `${detail}; ${formatNameList(nodesNotRenewingLease)} did not take part in the recovery`,
       remedy: `Rejoin each with \`${PROGRAM} recover --ssh MEMBER --rejoin HOST\`, or run \`kubectl delete node NAME\`.`,
     };
   }
 
   async #listRenewedLeases(namespace: string): Promise<ReadonlySet<string>> {
-    const { items } = await this.#read<{ items: readonly Lease[] }>(buildLeasesPath(namespace));
+    const { items } = await this.#getFromAnyApiServer<{ items: readonly Lease[] }>(
+      buildLeasesPath(namespace),
+    );
     const initialRenewTimes =
       this.#firstSeen.get(namespace) ??
       new Map(items.map(({ metadata, spec }) => [metadata.name, spec.renewTime]));
@@ -161,7 +166,7 @@ export class KubernetesChecks {
   }
 
   /** Asks a host's own API server, because the load balancer may still lead to an old cluster. */
-  async #read<T>(path: string): Promise<T> {
+  async #getFromAnyApiServer<T>(path: string): Promise<T> {
     let reason = '';
     for (const { local, probes } of this.#hosts) {
       const { ok, text } = await probes.getFromApiServer({ server: local, path });

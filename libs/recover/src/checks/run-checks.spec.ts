@@ -1,4 +1,4 @@
-import { type CheckedHost, runChecks } from './run-checks.ts';
+import { type CheckedHost, pollChecksUntilPassOrTimeout } from './run-checks.ts';
 
 /** Returns the result of the etcd check on a host without Kubernetes, whose last member answers only at the second attempt. */
 async function checkSlowMember(isEtcdStarting: boolean): Promise<string | undefined> {
@@ -20,7 +20,7 @@ async function checkSlowMember(isEtcdStarting: boolean): Promise<string | undefi
     startsBackup: false,
     timeoutMs: undefined,
   };
-  const [etcd] = await runChecks({ ...request, isEtcdStarting }, context);
+  const [etcd] = await pollChecksUntilPassOrTimeout({ ...request, isEtcdStarting }, context);
   return etcd?.status;
 }
 

@@ -36,25 +36,25 @@ export interface CheckRequest {
 }
 
 /** Repeats the checks until none fails or the time is up, and returns their last results. */
-export async function runChecks(
+export async function pollChecksUntilPassOrTimeout(
   { hosts, leftBehind, cluster, startsBackup, isEtcdStarting = false, timeoutMs }: CheckRequest,
   { report, signal }: { readonly report: { note(sentence: string): void }; readonly signal: AbortSignal },
 ): Promise<Check[]> {
-  const [firstApiHost, ...apiHosts] = await findApiHosts(hosts);
-  const names = leftBehind.map(({ name }) => name);
-  const kubernetes = firstApiHost && new KubernetesChecks([firstApiHost, ...apiHosts], names);
-  const units = await listBackupServiceUnits(hosts);
-  const isEtcdOnly = kubernetes === undefined && units.length === 0;
+  const [firstApiHost, ...apiHosts] = await findApiServerHosts(hosts);
+  const excludedMemberNames = leftBehind.map(({ name }) => name);
+  const kubernetes = firstApiHost && new KubernetesChecks([firstApiHost, ...apiHosts], excludedMemberNames);
+  const backupUnits = await listBackupServiceUnits(hosts);
+  const isEtcdOnly = kubernetes === undefined && backupUnits.length === 0;
   const deadlineMs =
     Date.now() + (timeoutMs ?? (isEtcdOnly && !isEtcdStarting ? ETCD_ONLY_TIMEOUT_MS : TIMEOUT_MS));
   let etcd: EtcdCheck | undefined;
   let lastNote = { check: '', at: 0 };
   const runRound = async (): Promise<Check[] | undefined> => {
     const kubernetesChecks = (await kubernetes?.run()) ?? [NO_KUBERNETES];
-    const isLast = Date.now() >= deadlineMs;
+    const isLastRound = Date.now() >= deadlineMs;
     // Hashing and backing up read the whole database, so they wait until Kubernetes has started.
-    const isDue = isLast || !kubernetesChecks.some(hasFailed);
-    if (isDue && (etcd === undefined || hasFailed(etcd.check))) {
+    const isEtcdCheckDue = isLastRound || !kubernetesChecks.some(hasFailed);
+    if (isEtcdCheckDue && (etcd === undefined || hasFailed(etcd.check))) {
       etcd = await checkEtcdOnHosts(hosts, leftBehind);
       if (startsBackup && !hasFailed(etcd.check))
         await Promise.all(hosts.map(({ probes }) => probes.startBackups()));
@@ -62,9 +62,9 @@ export async function runChecks(
     const checks =
       etcd === undefined
         ? kubernetesChecks
-        : [etcd.check, ...kubernetesChecks, await checkBackups(cluster, etcd.clusterId, units)];
+        : [etcd.check, ...kubernetesChecks, await checkBackups(cluster, etcd.clusterId, backupUnits)];
     const failedCheck = checks.find(hasFailed);
-    if (failedCheck === undefined || isLast) return checks;
+    if (failedCheck === undefined || isLastRound) return checks;
     if (failedCheck.name !== lastNote.check || Date.now() - lastNote.at > REPEAT_NOTE_MS) {
       report.note(`waiting for the ${failedCheck.name} check: ${failedCheck.detail}`);
       lastNote = { check: failedCheck.name, at: Date.now() };
@@ -80,7 +80,7 @@ const NO_KUBERNETES: Check = {
   detail: `no checked host has an API server and ${ADMIN_KUBECONFIG}, so Kubernetes was not checked`,
 };
 
-async function findApiHosts(hosts: readonly CheckedHost[]): Promise<ApiHost[]> {
+async function findApiServerHosts(hosts: readonly CheckedHost[]): Promise<ApiHost[]> {
   const kubernetesHosts = await Promise.all(
     hosts.map(async ({ name, probes }) => {
       const addresses = await probes.findKubernetes();

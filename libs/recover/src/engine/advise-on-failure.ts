@@ -2,7 +2,7 @@
 import { formatNameList } from '@etcd-kloset/errors';
 import { hasControlPlanePods } from '../host/host-control.ts';
 import { type Journal } from '../host/journal.ts';
-import { suggestForSameHosts } from './commands.ts';
+import { suggestRecoverForSameHosts } from './commands.ts';
 import { type Participant } from './participants.ts';
 import { type Session } from './session.ts';
 
@@ -10,7 +10,7 @@ import { type Session } from './session.ts';
  * Registers the text to print if the recovery fails later. The text is built from the hosts' journals at the time of
  * the failure, so one call covers all later steps.
  */
-export function adviseOnRecoveryFailure(
+export function registerRecoveryFailureAdvice(
   session: Session,
   participants: readonly Participant[],
   isOtherStore = false,
@@ -22,8 +22,8 @@ export function adviseOnRecoveryFailure(
     const storeOptions = isOtherStore ? { store: 'STORE' } : { store, storeId };
     return [
       describeRecoveryState(participants),
-      `To resume the recovery: ${suggestForSameHosts(session, { ...storeOptions, cluster, keyFile, passphraseFile })}`,
-      `To undo it: ${suggestForSameHosts(session, { undo: true })}`,
+      `To resume the recovery: ${suggestRecoverForSameHosts(session, { ...storeOptions, cluster, keyFile, passphraseFile })}`,
+      `To undo it: ${suggestRecoverForSameHosts(session, { undo: true })}`,
     ].join('\n');
   });
 }
@@ -45,10 +45,10 @@ function describeRecoveryState(participants: readonly Participant[]): string {
   return `The cluster was started with the restored data on ${hosts}, but the checks have not confirmed that it works.`;
 }
 
-export function adviseOnUndoFailure(session: Session, participants: readonly Participant[]): void {
+export function registerUndoFailureAdvice(session: Session, participants: readonly Participant[]): void {
   session.report.adviseOnFailure(
     () =>
-      `${describeUndoState(participants)}\nTo finish the undo: ${suggestForSameHosts(session, { undo: true })}`,
+      `${describeUndoState(participants)}\nTo finish the undo: ${suggestRecoverForSameHosts(session, { undo: true })}`,
   );
 }
 

@@ -7,10 +7,10 @@ import { RecoverError } from '../errors.ts';
 import { type Journal } from '../host/journal.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
 import { parsePeerAddress } from '../host/probe-peer-ports.ts';
-import { selectAttachments } from '../host/restore-attachments.ts';
+import { selectAttachmentsForHost } from '../host/restore-attachments.ts';
 import {
   adaptFilesToNewHost,
-  findMemberInFiles,
+  detectMemberFromAttachedFiles,
   type HostIdentity,
   type NewHostSetup,
 } from '../host/set-up-new-kubeadm-host.ts';
@@ -63,8 +63,8 @@ export class AttachedFiles {
     host: Host,
     oldAddresses: readonly string[],
   ): Promise<{ member: RecoverableMember; newHost: NewHostSetup }> {
-    const set = await this.readHostFiles('newest');
-    if (set?.origin === undefined) {
+    const hostFileSet = await this.readHostFiles('newest');
+    if (hostFileSet?.origin === undefined) {
       throw new RecoverError(
         'recover.no-member',
         `${host.name} has no etcd, and no snapshot has the files of a kubeadm host`,
@@ -75,12 +75,16 @@ export class AttachedFiles {
         },
       );
     }
-    const address = await host.run.chooseAddress([...oldAddresses, set.origin.address]);
-    const { files, setup } = adaptFilesToNewHost(selectAttachments(set.files, undefined), set.origin, {
-      name: host.hostname,
-      address,
-    });
-    return { member: (await findMemberInFiles(files))!, newHost: setup };
+    const address = await host.run.chooseAddress([...oldAddresses, hostFileSet.origin.address]);
+    const { files, setup } = adaptFilesToNewHost(
+      selectAttachmentsForHost(hostFileSet.files, undefined),
+      hostFileSet.origin,
+      {
+        name: host.hostname,
+        address,
+      },
+    );
+    return { member: (await detectMemberFromAttachedFiles(files))!, newHost: setup };
   }
 
   /** Compares a host with the files that it should have after the recovery in this journal. */
@@ -89,17 +93,22 @@ export class AttachedFiles {
     journal: Pick<Journal, 'host' | 'newHost' | 'replacedFiles'>,
   ): Promise<FileComparison> {
     const { host: member, newHost, replacedFiles = [] } = journal;
-    const hasOwnFiles = this.#snapshot !== undefined && hasHostFiles(this.#snapshot.summary);
-    const set = newHost !== undefined || hasOwnFiles ? await this.readHostFiles('newest') : undefined;
-    if (set === undefined) return { missing: [], lines: [] };
+    const snapshotHasHostFiles = this.#snapshot !== undefined && hasHostFiles(this.#snapshot.summary);
+    const hostFileSet =
+      newHost !== undefined || snapshotHasHostFiles ? await this.readHostFiles('newest') : undefined;
+    if (hostFileSet === undefined) return { missing: [], lines: [] };
     const files =
       newHost === undefined
-        ? selectAttachments(set.files, member.name)
-        : adaptFilesToNewHost(selectAttachments(set.files, undefined), set.origin!, newHost).files;
-    return compareWithHost(
+        ? selectAttachmentsForHost(hostFileSet.files, member.name)
+        : adaptFilesToNewHost(
+            selectAttachmentsForHost(hostFileSet.files, undefined),
+            hostFileSet.origin!,
+            newHost,
+          ).files;
+    return compareAttachedFilesWithHost(
       host,
       files.filter(({ name }) => !replacedFiles.includes(`/${name}`)),
-      set.summary.id,
+      hostFileSet.summary.id,
     );
   }
 
@@ -116,7 +125,7 @@ export class AttachedFiles {
     }
     if (source === undefined) return undefined;
     const files = await readAttachments(source, signal);
-    const member = await findMemberInFiles(selectAttachments(files, undefined));
+    const member = await detectMemberFromAttachedFiles(selectAttachmentsForHost(files, undefined));
     const origin =
       member?.kind === 'kubeadm'
         ? { name: member.name, address: parsePeerAddress(member.peerUrls) }
@@ -126,7 +135,7 @@ export class AttachedFiles {
 }
 
 /** The files can contain private keys, so only their names are sent to the host. */
-export async function compareWithHost(
+export async function compareAttachedFilesWithHost(
   { name: host, run }: Pick<Host, 'name' | 'run'>,
   files: readonly AttachedFile[],
   snapshotId: string,

@@ -6,7 +6,7 @@ import { isSameMember } from '../host/members.ts';
 import { listExcludedMembers } from './choose-members.ts';
 import { type Hosts } from './hosts.ts';
 import { type Session } from './session.ts';
-import { chooseExitCode, verifyCluster } from './verify-cluster.ts';
+import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluster.ts';
 
 /** `recover --check`: runs the checks that end a recovery, and changes nothing. */
 export async function checkHosts(session: Session, { hosts, unreachable }: Hosts): Promise<0 | 1> {
@@ -43,5 +43,5 @@ export async function checkHosts(session: Session, { hosts, unreachable }: Hosts
   ];
   // --json: with --check
   report.answer({ checks }, () => formatChecks(checks));
-  return chooseExitCode(session, checks);
+  return reportFailedChecksAndGetExitCode(session, checks);
 }

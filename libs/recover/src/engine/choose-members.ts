@@ -33,12 +33,12 @@ export interface OldMembers {
 
 /**
  * @param snapshot undefined if there is no snapshot of the cluster that the hosts belong to
- * @param before the journal of this host's previous recovery
+ * @param previousJournal the journal of this host's previous recovery
  */
 export async function findOldMembers(
   { data, cluster }: MemberState,
   snapshot: OpenedSnapshot | undefined,
-  before: Journal | undefined,
+  previousJournal: Journal | undefined,
 ): Promise<OldMembers> {
   const liveMembers = cluster?.members ?? [];
   const snapshotMembers = snapshot?.summary.etcd.members ?? [];
@@ -62,7 +62,7 @@ export async function findOldMembers(
     newestSnapshot?.etcd.members ?? (snapshot === undefined ? [] : await readSnapshotMembers(snapshot));
   // If member ids match, the database and the snapshot are of the same cluster, and the newer one is used.
   // Otherwise the database was created from scratch, and the snapshot is used.
-  const isLater =
+  const isDatabaseNewerThanBackup =
     typeof data !== 'string' &&
     backupMembers.some(({ id }) => databaseMembers.some((databaseMember) => databaseMember.id === id)) &&
     data.writtenAt.getTime() > Date.parse(newestSnapshot?.time ?? '');
@@ -70,7 +70,7 @@ export async function findOldMembers(
     ...liveMembers,
     ...knownMembers,
     ...backupMembers,
-    ...(before === undefined ? [] : listJournalMembers(before)),
+    ...(previousJournal === undefined ? [] : listJournalMembers(previousJournal)),
   ];
   const namedMembers = allMembers.filter(({ name }) => name !== '');
   // A voter never becomes a learner again, and a database may have missed the promotion: any source that says "voter" is right.
@@ -85,7 +85,9 @@ export async function findOldMembers(
     }));
   return {
     inDatabase: withKnownNames(databaseMembers),
-    last: withKnownNames(isLater || backupMembers.length === 0 ? databaseMembers : backupMembers),
+    last: withKnownNames(
+      isDatabaseNewerThanBackup || backupMembers.length === 0 ? databaseMembers : backupMembers,
+    ),
     all: listUniqueMembers(withKnownNames(allMembers)),
   };
 }
@@ -174,7 +176,7 @@ export function listExcludedMembers(
 }
 
 /** With SSH, the new cluster consists of the hosts that were reached. @throws UsageError */
-export function listMembersOfHosts(
+export function buildInitialClusterFromHosts(
   hosts: readonly { readonly name: string; readonly member: RecoverableMember }[],
 ): InitialCluster {
   for (const [index, host] of hosts.entries()) {
@@ -222,22 +224,24 @@ export function requireMemberInPlan(
  *
  * @throws RecoverError `recover.still-runs`
  */
-export async function requireMembersStopped(
+export async function requireExcludedMembersStopped(
   { run, journal }: Pick<Participant, 'run' | 'journal'>,
   excluded: readonly KnownMember[],
   unreachable: readonly UnreachableHost[],
 ): Promise<void> {
   const runningMembers = await run.findRunningMembers({ member: journal.host, others: excluded });
   if (runningMembers.length === 0) return;
-  const danger = `etcd is running on ${formatNameList(runningMembers.map(formatMemberName))}, which will not be in the new cluster, so two clusters would accept writes`;
+  const splitBrainMessage = `etcd is running on ${formatNameList(runningMembers.map(formatMemberName))}, which will not be in the new cluster, so two clusters would accept writes`;
   const howToStop =
     'Stop etcd and the API server there, and keep them stopped across a reboot: move their manifests out of /etc/kubernetes/manifests, ' +
     'or run `systemctl disable --now etcd`. Then run this command again.';
   if (unreachable.length === 0)
-    throw new RecoverError('recover.still-runs', danger, { advice: `Nothing was changed. ${howToStop}` });
+    throw new RecoverError('recover.still-runs', splitBrainMessage, {
+      advice: `Nothing was changed. ${howToStop}`,
+    });
   // A running member whose host cannot be reached is most likely a typing error in --ssh.
   const { message, advice } = unreachableError(unreachable);
-  throw new RecoverError('recover.still-runs', `${message}, and ${danger}`, {
+  throw new RecoverError('recover.still-runs', `${message}, and ${splitBrainMessage}`, {
     advice: `${advice!}\nDo you mean to leave that host out? ${howToStop}`,
   });
 }

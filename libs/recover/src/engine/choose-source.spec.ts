@@ -1,7 +1,7 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type RestorePlan } from '@etcd-kloset/restore-plan';
 import { type MemberState } from '../host/inspect-host.ts';
-import { chooseRecoverySource, listMemberWarnings, type SourceChoice } from './choose-source.ts';
+import { chooseRecoverySource, listMemberAlarmAndAuthWarnings, type SourceChoice } from './choose-source.ts';
 
 const data = { revision: 1_000_144_705, writtenAt: new Date('2026-12-20T10:05:00Z') };
 const summary = { id: '7f3a9c', time: '2026-12-20T10:00:00Z', revision: 144_725, proof: 'proven' };
@@ -82,7 +82,7 @@ it('a cluster that serves with all its data is rolled back only if the command n
 it('the choice of a source warns about the alarms that a running etcd reports, and otherwise about those in its data', () => {
   const state = { alarms: [{ memberId: '0', alarm: 'NOSPACE' }], authEnabled: false };
   const readWarnings = (cluster: object | undefined): string =>
-    listMemberWarnings({ data: { state }, cluster } as unknown as MemberState).join('\n');
+    listMemberAlarmAndAuthWarnings({ data: { state }, cluster } as unknown as MemberState).join('\n');
   expect(readWarnings({ alarms: [{ memberId: '0', type: 'CORRUPT' }] })).toMatch(
     /^the member contains the alarm CORRUPT/,
   );

@@ -10,7 +10,7 @@ import { type MemberState } from '../host/inspect-host.ts';
 import { type Session } from './session.ts';
 
 /** Returns the highest revision in this member's data or in the answer of any member. */
-export function findLiveRevision({ data, cluster }: Pick<MemberState, 'data' | 'cluster'>): number {
+export function findHighestMemberRevision({ data, cluster }: Pick<MemberState, 'data' | 'cluster'>): number {
   const liveRevisions = cluster?.members.map(({ status }) => status?.revision ?? 0) ?? [];
   return Math.max(typeof data === 'string' ? 0 : data.revision, ...liveRevisions);
 }
@@ -24,7 +24,9 @@ export function hasLostData(
   summary: SnapshotSummary | undefined,
 ): boolean {
   return (
-    state.cluster?.quorum === true && summary !== undefined && findLiveRevision(state) < summary.revision
+    state.cluster?.quorum === true &&
+    summary !== undefined &&
+    findHighestMemberRevision(state) < summary.revision
   );
 }
 
@@ -62,7 +64,7 @@ export async function chooseRecoverySource(choice: SourceChoice): Promise<Recove
       advice: 'Omit --from-member to recover from a snapshot.',
     });
   }
-  if (hasLostData(state, summary)) return chooseAfterDataLoss(choice, summary!);
+  if (hasLostData(state, summary)) return chooseSourceAfterDataLoss(choice, summary!);
   if (requested !== undefined) return requested;
   if (state.cluster?.quorum === true) {
     throw new RecoverError(
@@ -74,7 +76,7 @@ export async function chooseRecoverySource(choice: SourceChoice): Promise<Recove
     );
   }
   if (!isReadable) return 'snapshot';
-  explain(formatSources(choice));
+  explain(formatRecoverySourceChoices(choice));
   if (ask === undefined) {
     throw new RecoverError(
       'recover.not-agreed',
@@ -95,12 +97,12 @@ export async function chooseRecoverySource(choice: SourceChoice): Promise<Recove
 }
 
 /** The wrong `--cluster` looks the same as lost data, so `--yes` still needs the snapshot to be named. */
-function chooseAfterDataLoss(
+function chooseSourceAfterDataLoss(
   { requested, state, commands, ask, explain }: SourceChoice,
   { id, time, revision }: SnapshotSummary,
 ): RecoverySource {
   explain(
-    `\nThis etcd has lost data. It serves at revision ${formatCount(findLiveRevision(state))}, but snapshot ${id} of ${formatTime(time)} has ` +
+    `\nThis etcd has lost data. It serves at revision ${formatCount(findHighestMemberRevision(state))}, but snapshot ${id} of ${formatTime(time)} has ` +
       `revision ${formatCount(revision)}: it started empty after the snapshot, or was rolled back.` +
       `${requested === 'member' ? ' --from-member keeps that loss. Omit it to recover from the backup.' : ''}\n`,
   );
@@ -111,12 +113,12 @@ function chooseAfterDataLoss(
   });
 }
 
-function formatSources({ state, point, silentMembers, commands }: SourceChoice): string {
+function formatRecoverySourceChoices({ state, point, silentMembers, commands }: SourceChoice): string {
   return [
     '',
-    `1. From this member: ${describeMemberSource(state, false)}`,
+    `1. From this member: ${describeRecoveryFromMember(state, false)}`,
     `    ${commands.member}`,
-    `2. From snapshot ${point!.snapshot.summary.id}: ${describeSnapshotSource(state, point!)}`,
+    `2. From snapshot ${point!.snapshot.summary.id}: ${describeRestorePointAndLoss(state, point!)}`,
     `    ${commands.snapshot}`,
     '',
     ...(silentMembers.length === 0
@@ -129,24 +131,24 @@ function formatSources({ state, point, silentMembers, commands }: SourceChoice):
 }
 
 /** Says what a recovery from a member's data restores, and what it loses. */
-export function describeMemberSource({ data, differences }: MemberState, isDataLost: boolean): string {
+export function describeRecoveryFromMember({ data, differences }: MemberState, isDataLost: boolean): string {
   if (typeof data === 'string') return data;
-  const missingKeys = differences?.onlyThere ?? 0;
+  const missingKeyCount = differences?.onlyThere ?? 0;
   return [
     `revision ${formatCount(data.revision)}, last written ${formatTime(data.writtenAt.toISOString())}.`,
     isDataLost
       ? 'The data that it has lost stays lost.'
       : 'Only writes that it had not yet received when it stopped are lost.',
-    ...(missingKeys === 0
+    ...(missingKeyCount === 0
       ? []
       : [
-          `However, the snapshot has ${plural(missingKeys, 'key')} that this member lacks. They were deleted later, or lost in an earlier recovery.`,
+          `However, the snapshot has ${plural(missingKeyCount, 'key')} that this member lacks. They were deleted later, or lost in an earlier recovery.`,
         ]),
   ].join(' ');
 }
 
 /** Says what a restore point is, and what a recovery to it loses. */
-export function describeSnapshotSource(state: MemberState, point: RestorePlan): string {
+export function describeRestorePointAndLoss(state: MemberState, point: RestorePlan): string {
   return `${formatRestorePoint(point)}. ${describeLostWrites(state, point.time)}`;
 }
 
@@ -156,14 +158,17 @@ export function describeSnapshotSource(state: MemberState, point: RestorePlan): 
  */
 function describeLostWrites({ data, differences }: MemberState, time: Date | undefined): string {
   if (typeof data === 'string' || differences === undefined) return 'Later writes are lost.';
-  const lostKeys = differences.onlyHere + differences.changed;
-  if (lostKeys === 0) return "It contains all of this member's data.";
-  const laterMs = time === undefined ? -1 : data.writtenAt.getTime() - time.getTime();
-  return `Later writes are lost: ${plural(lostKeys, 'key')} changed${laterMs < 0 ? '' : ` in ${formatDuration(laterMs)}`}.`;
+  const lostKeyCount = differences.onlyHere + differences.changed;
+  if (lostKeyCount === 0) return "It contains all of this member's data.";
+  const lostPeriodMs = time === undefined ? -1 : data.writtenAt.getTime() - time.getTime();
+  return `Later writes are lost: ${plural(lostKeyCount, 'key')} changed${lostPeriodMs < 0 ? '' : ` in ${formatDuration(lostPeriodMs)}`}.`;
 }
 
 /** Warns about the alarms and passwords that a recovery from a member's data keeps. */
-export function listMemberWarnings({ data, cluster }: Pick<MemberState, 'data' | 'cluster'>): string[] {
+export function listMemberAlarmAndAuthWarnings({
+  data,
+  cluster,
+}: Pick<MemberState, 'data' | 'cluster'>): string[] {
   if (typeof data === 'string') return [];
   // A running etcd writes an alarm to its database slightly later than it raises it, so its answer is preferred.
   const alarms =
@@ -178,7 +183,7 @@ export function listMemberWarnings({ data, cluster }: Pick<MemberState, 'data' |
  * @returns whether the operator chose the newest write
  * @throws RecoverError `recover.not-agreed` for any other answer
  */
-export async function offerNewestWrite({
+export async function askToRestoreNewestWrite({
   options,
   ask,
   requireStore,

@@ -7,7 +7,7 @@ import { type Session } from './session.ts';
  * Returns the operator's `recover` command, with the snapshot id and revision of this restore point and with
  * `extraOptions` added.
  */
-export function suggestRecoveryTo(
+export function suggestRecoverCommandForPoint(
   { options, repeatedOptions }: Session,
   { snapshot, revision }: RestorePlan,
   extraOptions: CommandOptions['recover'] = {},
@@ -27,7 +27,7 @@ export function suggestRecoveryFromMember({ repeatedOptions }: Session, cluster:
 }
 
 /** Returns a command for the same hosts, without the store and the choices of a recovery. */
-export function suggestForSameHosts(
+export function suggestRecoverForSameHosts(
   { repeatedOptions }: Session,
   options: CommandOptions['recover'],
 ): string {
@@ -36,7 +36,7 @@ export function suggestForSameHosts(
 }
 
 /** A snapshot of an etcd that has lost its data stops retention until an operator accepts it. */
-export function describeRetentionStep({ repeatedOptions }: Session, cluster: string): string {
+export function describeHowToResumeRetention({ repeatedOptions }: Session, cluster: string): string {
   const { store, storeId, keyFile, passphraseFile } = repeatedOptions;
   const access = { store, storeId, cluster, keyFile, passphraseFile };
   const command = suggestCommand('forget', [], { keepLast: -1, accept: true, ...access });

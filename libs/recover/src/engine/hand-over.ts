@@ -9,7 +9,7 @@ import {
   type Handover,
   readAttachments,
   removeTree,
-  requireBumpable,
+  requireNotOpaqueForBump,
   restoreToFile,
   buildStaticPodArchive,
   withOpenFolder,
@@ -17,21 +17,21 @@ import {
 import { formatRestorePoint, type RestorePlan } from '@etcd-kloset/restore-plan';
 import { RecoverError } from '../errors.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
-import { findLiveRevision } from './choose-source.ts';
+import { findHighestMemberRevision } from './choose-source.ts';
 import { type Host } from './hosts.ts';
 import { confirmPlan, formatPhases, type Phase, runPhases } from './phases.ts';
 import { type RequestedSource } from './plan-recovery.ts';
-import { assessRestorePoint } from './restore-point.ts';
+import { planRestoreForRecovery } from './restore-point.ts';
 import { type Session } from './session.ts';
 
 type DistributionHost = Host & { readonly member: RecoverableMember };
 
-export function hasOwnRestoreCommand(host: Host): host is DistributionHost {
+export function hasDistributionRestoreCommand(host: Host): host is DistributionHost {
   return host.member !== undefined && ['k3s', 'rke2', 'openshift'].includes(host.member.kind);
 }
 
 /** @param host undefined for Talos, whose procedure starts from a file on the operator's machine */
-export async function handOverToDistribution(
+export async function prepareDistributionRestore(
   session: Session,
   host: DistributionHost | undefined,
   request: RequestedSource,
@@ -53,14 +53,14 @@ export async function handOverToDistribution(
     );
   }
   const seenRevision =
-    host === undefined ? 0 : findLiveRevision(await host.run.inspectMember({ member: host.member }));
-  const point = await assessRestorePoint(session, request.point, {
+    host === undefined ? 0 : findHighestMemberRevision(await host.run.inspectMember({ member: host.member }));
+  const point = await planRestoreForRecovery(session, request.point, {
     seenRevision,
     bumpRevision: options.bumpRevision,
   });
   const { summary } = point.snapshot;
   // The file contains the bump, because only OpenShift 4.18 and later adds one itself. A second bump is harmless.
-  if (point.bumpRevision > 0) requireBumpable(summary);
+  if (point.bumpRevision > 0) requireNotOpaqueForBump(summary);
   const procedure = (await buildDistributionProcedure(
     host?.member ?? 'talos',
     summary,
@@ -69,7 +69,7 @@ export async function handOverToDistribution(
   point.notes.forEach(report.note);
   point.warnings.forEach(report.warn);
   const restorePointLine = `Restore point: ${formatRestorePoint(point)}.`;
-  const memberAlternative =
+  const recoverFromMemberLines =
     procedure.withoutBackup.length === 0
       ? []
       : [
@@ -82,20 +82,23 @@ export async function handOverToDistribution(
     needs: procedure.needs,
     withoutBackup: procedure.withoutBackup,
   };
-  const neededFiles = procedure.needs.map(
+  const neededFileNotes = procedure.needs.map(
     (requirement) => `The restore also needs ${requirement.path}: ${requirement.what}.`,
   );
 
   if (host !== undefined && !session.isLocal) {
-    const followUpSteps = [describeCopyStep(session, host, point, procedure), ...procedure.commands];
+    const followUpSteps = [
+      buildCopySnapshotInstruction(session, host, point, procedure),
+      ...procedure.commands,
+    ];
     // --json: with --ssh, for a distribution with its own restore procedure
     report.answer({ ...document, distribution: host.member.kind, next: followUpSteps }, () =>
       [
         `${host.name} runs ${kind}, which restores etcd with its own commands. Nothing has been restored yet.`,
-        ...memberAlternative,
+        ...recoverFromMemberLines,
         `${restorePointLine} To restore it (${procedure.source}):`,
         formatCommands(followUpSteps),
-        ...neededFiles,
+        ...neededFileNotes,
       ].join('\n\n'),
     );
     return 0;
@@ -122,7 +125,7 @@ export async function handOverToDistribution(
       act: async () => {
         await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
         if (kind === 'openshift')
-          await writeStaticPods(session, point.snapshot, toLocalPath(procedure.needs[0]!.path));
+          await writeStaticPodArchive(session, point.snapshot, toLocalPath(procedure.needs[0]!.path));
         const { size } = await restoreToFile(point.snapshot, file, {
           progress: report.progress,
           signal: session.signal,
@@ -134,14 +137,14 @@ export async function handOverToDistribution(
   ];
   await confirmPlan(
     session,
-    [...memberAlternative, restorePointLine, ...lines, formatPhases(session, phases)].join('\n'),
+    [...recoverFromMemberLines, restorePointLine, ...lines, formatPhases(session, phases)].join('\n'),
   );
   await runPhases(session, phases);
   // --json: without --ssh, for a distribution with its own restore procedure
   report.answer({ ...document, file, next: procedure.commands }, () =>
     [
       `wrote snapshot ${summary.id} to ${file}`,
-      ...neededFiles,
+      ...neededFileNotes,
       `Next steps (from ${procedure.source}):`,
       formatCommands(procedure.commands),
     ].join('\n\n'),
@@ -149,7 +152,7 @@ export async function handOverToDistribution(
   return 0;
 }
 
-function describeCopyStep(
+function buildCopySnapshotInstruction(
   { storeOptions }: Session,
   { name }: Host,
   point: RestorePlan,
@@ -157,7 +160,7 @@ function describeCopyStep(
 ): Handover['commands'][number] {
   const { snapshot, revision, bumpRevision } = point;
   const { id, cluster } = snapshot.summary;
-  const receive = `sudo install -D -m 600 /dev/stdin ${shellCommand([`${folder}/${file}`])}`;
+  const remoteInstallCommand = `sudo install -D -m 600 /dev/stdin ${shellCommand([`${folder}/${file}`])}`;
   return {
     title: 'Copy the snapshot',
     on: 'elsewhere',
@@ -165,7 +168,7 @@ function describeCopyStep(
     why: `Write the snapshot file, and copy it to ${name}, where the restore takes place.`,
     command: [
       suggestCommand('restore', [id], { revision, ...storeOptions, cluster, bumpRevision, output: file }),
-      `${shellCommand(['ssh', name, receive])} < ${file} && rm ${file}`,
+      `${shellCommand(['ssh', name, remoteInstallCommand])} < ${file} && rm ${file}`,
     ].join('\n  '),
   };
 }
@@ -178,7 +181,7 @@ function formatCommands(commands: Handover['commands']): string {
  * Writes the archive of static pods that OpenShift's restore script needs, from the files of `--attach-preset
  * openshift`.
  */
-async function writeStaticPods(
+async function writeStaticPodArchive(
   { report, signal }: Session,
   snapshot: OpenedSnapshot,
   file: string,
@@ -192,10 +195,10 @@ async function writeStaticPods(
   }
   // The archive is renamed into place, so that a partial file is never mistaken for a complete one. The
   // parent folder belongs to the user `core`, so the folder is opened without following links.
-  await withOpenFolder(path.dirname(file), async (place) => {
-    const draft = path.join(place, `${path.basename(file)}.new`);
-    await removeTree(draft);
-    await writeFile(draft, archive, { mode: 0o600, flag: 'wx' });
-    await rename(draft, path.join(place, path.basename(file)));
+  await withOpenFolder(path.dirname(file), async (openFolderPath) => {
+    const temporaryFile = path.join(openFolderPath, `${path.basename(file)}.new`);
+    await removeTree(temporaryFile);
+    await writeFile(temporaryFile, archive, { mode: 0o600, flag: 'wx' });
+    await rename(temporaryFile, path.join(openFolderPath, path.basename(file)));
   });
 }

@@ -24,7 +24,7 @@ export interface Hosts {
 const THIS_HOST = 'this host';
 
 /** Connects to the hosts, locks them unless they are only checked, inspects them, and runs `work`. */
-export function withHosts<Result>(
+export function withInspectedHosts<Result>(
   session: Session,
   work: (hosts: Hosts) => Promise<Result>,
 ): Promise<Result> {
@@ -109,7 +109,7 @@ async function lockHosts(session: Session, hosts: ConnectedHosts<HostOperations>
  *
  * @throws RecoverError `recover.not-agreed`
  */
-export function requireConsentToExclude({ options }: Session, missing: readonly string[]): void {
+export function requireConsentToExcludeHosts({ options }: Session, missing: readonly string[]): void {
   if (
     missing.length === 0 ||
     options.yes !== true ||

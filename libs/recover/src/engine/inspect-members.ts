@@ -9,16 +9,16 @@ import { type MemberState } from '../host/inspect-host.ts';
 import { type KubernetesFacts } from '../host/inspect-kubernetes.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
 import { isSameMember } from '../host/members.ts';
-import { countRestoredBytes } from '../host/preconditions.ts';
+import { estimateRestoredDatabaseBytes } from '../host/preconditions.ts';
 import { listOwnAddresses, parsePeerAddress } from '../host/probe-peer-ports.ts';
-import { selectAttachments } from '../host/restore-attachments.ts';
-import { findMemberInFiles, type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
+import { selectAttachmentsForHost } from '../host/restore-attachments.ts';
+import { detectMemberFromAttachedFiles, type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
 import { runOnAll } from '../run-on-all.ts';
-import { type AttachedFiles, compareWithHost } from './attached-files.ts';
+import { type AttachedFiles, compareAttachedFilesWithHost } from './attached-files.ts';
 import { hasLostData } from './choose-source.ts';
 import { type Host, inspectRecoveryHost, noMemberError } from './hosts.ts';
 import { confirmPlan, formatPhases } from './phases.ts';
-import { planTools } from './provide-tools.ts';
+import { planRestoreToolInstallation } from './provide-tools.ts';
 import { type Session } from './session.ts';
 
 export interface MemberHost extends Host {
@@ -80,13 +80,13 @@ export async function setUpReplacementHost(
   const set = (await host.run.hasFile(MICROK8S)) ? undefined : await attachedFiles.readHostFiles('newest');
   if (set === undefined) throw noEtcdError(host);
   const { id, time } = set.summary;
-  const { missing: missingFiles, lines } = await compareWithHost(
+  const { missing: missingFiles, lines } = await compareAttachedFilesWithHost(
     host,
-    selectAttachments(set.files, undefined),
+    selectAttachmentsForHost(set.files, undefined),
     id,
   );
   if (missingFiles.length === 0) throw noEtcdError(host);
-  const member = await findMemberInFiles(missingFiles);
+  const member = await detectMemberFromAttachedFiles(missingFiles);
   if (member !== undefined) await requireReady(session, { ...host, member }, snapshot!.summary);
   session.report.explain(
     `${noEtcdError(host).message}.\nSnapshot ${id} of ${formatTime(time)} has the files of a host attached. Continue only if this host replaces that host, with the same name and address.`,
@@ -121,8 +121,8 @@ async function requireReady(
       `the attached files are for the address ${address}, which this host does not have. If this is your workstation, name the etcd hosts with --ssh. That option also adapts the files to a new address`,
     );
   }
-  await planTools(session, [host], summary.etcd.version);
-  await host.run.requireSpace({ member, bytes: countRestoredBytes(summary) });
+  await planRestoreToolInstallation(session, [host], summary.etcd.version);
+  await host.run.requireSpace({ member, bytes: estimateRestoredDatabaseBytes(summary) });
 }
 
 /** Returns the host with the newest data that has not been lost, or any host if there is none. */

@@ -12,7 +12,7 @@ import { type Session } from './session.ts';
  * Whether the hosts belong to a cluster that shares no member, certificate authority or data with the snapshot. A host
  * belongs to a cluster if it has data or a certificate authority.
  */
-export async function isOtherClustersBackup(
+export async function isBackupOfAnotherCluster(
   { signal }: Pick<Session, 'signal'>,
   allHosts: readonly MemberHost[],
   snapshot: OpenedSnapshot,

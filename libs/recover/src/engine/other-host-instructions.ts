@@ -12,7 +12,9 @@ export interface NewCluster extends Pick<RecoveryPlan, 'members'> {
   readonly title: string;
 }
 
-export function describeNewCluster(journal: Pick<Journal, 'plan' | 'members' | 'choices'>): NewCluster {
+export function getNewClusterTitleAndMembers(
+  journal: Pick<Journal, 'plan' | 'members' | 'choices'>,
+): NewCluster {
   if (journal.plan === undefined) {
     return {
       title: `Recovery of ${journal.choices.cluster} from a member's data`,
@@ -29,7 +31,7 @@ export function describeNewCluster(journal: Pick<Journal, 'plan' | 'members' | '
  *
  * @param oldMembers the members of the old cluster
  * @param excluded the old members that will not be in the new cluster
- * @param isFirst whether this host creates the plan. The operator is then warned that another host may
+ * @param isFirstHost whether this host creates the plan. The operator is then warned that another host may
  * already have one
  */
 export function listOtherHostNotes(
@@ -37,7 +39,7 @@ export function listOtherHostNotes(
   { members }: Pick<NewCluster, 'members'>,
   oldMembers: readonly KnownMember[],
   excluded: readonly KnownMember[],
-  isFirst: boolean,
+  isFirstHost: boolean,
 ): string[] {
   const lines: string[] = [];
   if (excluded.length > 0) {
@@ -46,11 +48,11 @@ export function listOtherHostNotes(
       `${excludedNames} will not be in the new cluster. Stop etcd and the API server there first, and keep them stopped across a reboot.`,
       'With their old data they would form a second cluster that accepts writes. This also applies to a host that is powered off now.',
       `They can join later as new members, without their old data.${
-        isFirst ? ' If they are to be recovered as well, name all members with --initial-cluster.' : ''
+        isFirstHost ? ' If they are to be recovered as well, name all members with --initial-cluster.' : ''
       }`,
     );
   }
-  if (!isFirst) return lines;
+  if (!isFirstHost) return lines;
   const otherNames = [...members.keys()].filter((memberName) => memberName !== name);
   if (otherNames.length > 0) {
     lines.push(
@@ -107,20 +109,20 @@ function canOldClusterKeepQuorum(
  * once: they would have a quorum on the old data, and a join token created then could end up in the old
  * cluster.
  *
- * @param via the ssh destination of a recovered host
+ * @param recoveredHost the ssh destination of a recovered host
  */
 export function listRejoinInstructions(
   { kind, clientUrls, tls }: Pick<RecoverableMember, 'kind' | 'clientUrls' | 'tls'>,
   excluded: readonly KnownMember[],
-  via: string,
+  recoveredHost: string,
 ): string[] {
   const namedMembers = excluded.filter(({ name, peerUrls }) => name !== '' && peerUrls.length > 0);
   const [firstMember, ...otherMembers] = namedMembers;
   if (firstMember === undefined) return [];
   const names = namedMembers.map(formatMemberName);
-  const rejoin = [
+  const sshRejoinSteps = [
     `Before ${names.join(' or ')} is powered on, take it out of the load balancer and of clients' endpoints. It starts etcd on its old data.`,
-    `Power on ${firstMember.name} only, and run: ${suggestCommand('recover', [], { ssh: via, rejoin: firstMember.name })}${
+    `Power on ${firstMember.name} only, and run: ${suggestCommand('recover', [], { ssh: recoveredHost, rejoin: firstMember.name })}${
       otherMembers.length === 0
         ? ''
         : `\n     When that has finished, do the same for ${otherMembers.map(formatMemberName).join(', then ')}.`
@@ -128,9 +130,9 @@ export function listRejoinInstructions(
   ];
   if (kind === 'kubeadm') {
     return [
-      ...rejoin,
+      ...sshRejoinSteps,
       'Or, without ssh or with new hosts: power on one old host, run `kubeadm reset` there, and only then power on the next.' +
-        `\n     When no old host has its data, run on ${via}: kubectl delete node ${names.join(' ')}` +
+        `\n     When no old host has its data, run on ${recoveredHost}: kubectl delete node ${names.join(' ')}` +
         '\n     Print the join command: kubeadm token create --print-join-command --certificate-key "$(kubeadm init phase upload-certs --upload-certs | tail -n 1)"' +
         '\n     Run that `kubeadm join … --control-plane …` on each host in turn.',
     ];
@@ -140,11 +142,11 @@ export function listRejoinInstructions(
     ...(tls === undefined ? [] : [`--cacert=${tls.caFile} --cert=${tls.certFile} --key=${tls.keyFile}`]),
   ].join(' ');
   return [
-    ...rejoin,
+    ...sshRejoinSteps,
     `Or, without ssh or with a new host: stop etcd on ${firstMember.name} and move its data directory away.` +
-      `\n     Add it on ${via}: ${etcdctl} member add ${firstMember.name} --learner --peer-urls=${firstMember.peerUrls.join(',')}` +
+      `\n     Add it on ${recoveredHost}: ${etcdctl} member add ${firstMember.name} --learner --peer-urls=${firstMember.peerUrls.join(',')}` +
       '\n     Start its etcd with --initial-cluster-state existing and the --initial-cluster that `member add` printed.' +
-      `\n     Promote it on ${via}: ${etcdctl} member promote ID${otherMembers.length === 0 ? '' : `. Then the same for ${otherMembers.map(formatMemberName).join(' and ')}`}`,
+      `\n     Promote it on ${recoveredHost}: ${etcdctl} member promote ID${otherMembers.length === 0 ? '' : `. Then the same for ${otherMembers.map(formatMemberName).join(' and ')}`}`,
   ];
 }
 
@@ -161,14 +163,17 @@ export function listStepsForOtherHosts(
     restoreManifests: replacedFiles && true,
     otherCluster: journal.choices.isOtherCluster || undefined,
   };
-  const withStore = (command: string): string => `${command} ${shellCommand(storeWords)}`;
-  const followPlan = suggestCommand('recover', [], { recoveryPlan: path.basename(planFile), ...choices });
-  const dropOthers = suggestCommand('recover', [snapshot], { dropOtherMembers: true, cluster });
+  const appendStoreArguments = (command: string): string => `${command} ${shellCommand(storeWords)}`;
+  const followPlanCommand = suggestCommand('recover', [], {
+    recoveryPlan: path.basename(planFile),
+    ...choices,
+  });
+  const dropOtherMembersCommand = suggestCommand('recover', [snapshot], { dropOtherMembers: true, cluster });
   return [
-    `Copy ${planFile} to ${names}, and run on each host in turn: ${withStore(followPlan)}`,
+    `Copy ${planFile} to ${names}, and run on each host in turn: ${appendStoreArguments(followPlanCommand)}`,
     ...(isServing === false
       ? [
-          `Or, if ${names} ${waitingMembers.length === 1 ? 'is' : 'are'} permanently lost, make this host a single-member cluster: ${withStore(dropOthers)}`,
+          `Or, if ${names} ${waitingMembers.length === 1 ? 'is' : 'are'} permanently lost, make this host a single-member cluster: ${appendStoreArguments(dropOtherMembersCommand)}`,
         ]
       : []),
   ];

@@ -73,6 +73,6 @@ export function updateJournals(
  * Returns " on all hosts" for the description of a step. Without SSH it returns an empty string, because the plan's
  * heading already says "on this host".
  */
-export function onAllHosts({ isLocal }: Session): string {
+export function formatAllHostsSuffix({ isLocal }: Session): string {
   return isLocal ? '' : ' on all hosts';
 }

@@ -8,13 +8,13 @@ export interface Phase {
 }
 
 export function formatPhases({ isLocal }: Session, phases: readonly Pick<Phase, 'what'>[]): string {
-  return formatNumbered(
+  return formatNumberedList(
     `What will be done${isLocal ? ' on this host' : ''}:`,
     phases.map(({ what }) => what),
   );
 }
 
-export function formatNumbered(heading: string, items: readonly string[]): string {
+export function formatNumberedList(heading: string, items: readonly string[]): string {
   return [heading, ...items.map((item, at) => `  ${at + 1}. ${item}`)].join('\n');
 }
 
@@ -45,8 +45,8 @@ export class PlanOnly extends Error {
  */
 export async function confirmPlan(session: Session, text: string, document: object = {}): Promise<void> {
   const { options, report, isLocal } = session;
-  const isForScript = !isLocal && options.json === true && options.yes !== true;
-  if (options.dryRun !== true && !isForScript) return session.confirm(text);
+  const isJsonPlanRequest = !isLocal && options.json === true && options.yes !== true;
+  if (options.dryRun !== true && !isJsonPlanRequest) return session.confirm(text);
   report.explain(text);
   throw new PlanOnly({ ...document, plan: text });
 }

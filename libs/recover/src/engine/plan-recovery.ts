@@ -11,9 +11,9 @@ import {
   type RestoreTool,
 } from '@etcd-kloset/restore';
 import { type RevisionBumpChoices, type RestorePlan } from '@etcd-kloset/restore-plan';
-import { findJournalRevision, newJournal } from '../host/journal.ts';
+import { findHighestRevisionInJournal, createSharedJournalFields } from '../host/journal.ts';
 import { formatMemberName } from '../host/members.ts';
-import { countRestoredBytes } from '../host/preconditions.ts';
+import { estimateRestoredDatabaseBytes } from '../host/preconditions.ts';
 import { createRecoveryPlan, type PlanChoices, type RecoveryPlan, serializePlan } from '../recovery-plan.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type AttachedFiles } from './attached-files.ts';
@@ -21,29 +21,33 @@ import {
   chooseNewMembers,
   findOldMembers,
   listExcludedMembers,
-  listMembersOfHosts,
+  buildInitialClusterFromHosts,
   type OldMembers,
   requireMemberInPlan,
-  requireMembersStopped,
+  requireExcludedMembersStopped,
   listUniqueMembers,
 } from './choose-members.ts';
 import {
   chooseRecoverySource,
-  describeMemberSource,
-  describeSnapshotSource,
-  findLiveRevision,
+  describeRecoveryFromMember,
+  describeRestorePointAndLoss,
+  findHighestMemberRevision,
   hasLostData,
-  listMemberWarnings,
+  listMemberAlarmAndAuthWarnings,
   type RecoverySource,
 } from './choose-source.ts';
-import { describeRetentionStep, suggestRecoveryFromMember, suggestRecoveryTo } from './commands.ts';
-import { type Hosts, requireConsentToExclude } from './hosts.ts';
+import {
+  describeHowToResumeRetention,
+  suggestRecoveryFromMember,
+  suggestRecoverCommandForPoint,
+} from './commands.ts';
+import { type Hosts, requireConsentToExcludeHosts } from './hosts.ts';
 import { chooseNewestHost, formatHosts, inspectMembers, type MemberHost } from './inspect-members.ts';
-import { isOtherClustersBackup, requireConsentToOtherCluster } from './other-cluster.ts';
+import { isBackupOfAnotherCluster, requireConsentToOtherCluster } from './other-cluster.ts';
 import { type Participant } from './participants.ts';
-import { planTools } from './provide-tools.ts';
+import { planRestoreToolInstallation } from './provide-tools.ts';
 import { type Recovery } from './recovery-phases.ts';
-import { assessRestorePoint, type OpenedPoint } from './restore-point.ts';
+import { planRestoreForRecovery, type OpenedPoint } from './restore-point.ts';
 import { type Session } from './session.ts';
 import { compareKubernetesVersions, planReplacedFiles } from './upgrade-rollback.ts';
 
@@ -68,65 +72,72 @@ export async function planRecovery(
   const { unreachable } = connected;
   const hosts = await inspectMembers(session, connected.hosts, snapshot, attached);
   const isOtherCluster =
-    snapshot !== undefined && (await isOtherClustersBackup(session, hosts, snapshot, attached));
+    snapshot !== undefined && (await isBackupOfAnotherCluster(session, hosts, snapshot, attached));
   // Another cluster's snapshot says nothing about the members or the lost data of this one.
-  const ownSnapshot = isOtherCluster ? undefined : snapshot;
-  const newestHost = chooseNewestHost(hosts, ownSnapshot?.summary);
+  const sameClusterSnapshot = isOtherCluster ? undefined : snapshot;
+  const hostWithNewestData = chooseNewestHost(hosts, sameClusterSnapshot?.summary);
   report.explain(formatHosts(session, hosts, snapshot?.summary, isOtherCluster));
-  listHostRemarks(session, connected, newestHost).forEach(report.explain);
+  listHostRemarks(session, connected, hostWithNewestData).forEach(report.explain);
   const otherClusterWarnings = isOtherCluster ? [requireConsentToOtherCluster(session, snapshot)] : [];
 
-  const bumpChoices = collectBumpChoices(session, hosts, givenPlan);
-  const assessment = request.point && (await assessRestorePoint(session, request.point, bumpChoices));
+  const bumpChoices = collectRevisionBumpInputs(session, hosts, givenPlan);
+  const assessedRestorePoint =
+    request.point && (await planRestoreForRecovery(session, request.point, bumpChoices));
   const oldMembersByHost = await Promise.all(
-    hosts.map(({ state, journal }) => findOldMembers(state, ownSnapshot, journal)),
+    hosts.map(({ state, journal }) => findOldMembers(state, sameClusterSnapshot, journal)),
   );
   const oldMembers = {
-    ...oldMembersByHost[hosts.indexOf(newestHost)]!,
+    ...oldMembersByHost[hosts.indexOf(hostWithNewestData)]!,
     all: listUniqueMembers(oldMembersByHost.flatMap(({ all }) => all)),
   };
-  const source = await chooseSource(session, newestHost, assessment, ownSnapshot, oldMembers);
-  const point = source === 'snapshot' ? assessment : undefined;
+  const source = await chooseSource(
+    session,
+    hostWithNewestData,
+    assessedRestorePoint,
+    sameClusterSnapshot,
+    oldMembers,
+  );
+  const point = source === 'snapshot' ? assessedRestorePoint : undefined;
 
   const choices = {
-    ...collectChoices(session, snapshot, point),
-    highestRevision: assessment?.highestRevision ?? bumpChoices.seenRevision ?? 0,
+    ...collectPlanChoices(session, snapshot, point),
+    highestRevision: assessedRestorePoint?.highestRevision ?? bumpChoices.seenRevision ?? 0,
     isOtherCluster,
   };
   const members = givenPlan?.members ?? chooseMembers(session, hosts, source, oldMembers, choices);
-  if (isLocal) requireMemberInPlan(members, newestHost.member, report.warn);
+  if (isLocal) requireMemberInPlan(members, hostWithNewestData.member, report.warn);
   const plan =
     givenPlan ??
     (point &&
       createRecoveryPlan(
         { summary: point.snapshot.summary, bumpRevision: point.bumpRevision },
-        newestHost.member.name,
+        hostWithNewestData.member.name,
         choices,
         members,
       ));
-  const versions =
+  const versionFindings =
     point &&
     (await compareKubernetesVersions(
       session,
       hosts,
       point.snapshot,
       attached,
-      suggestRecoveryTo(session, point, { restoreManifests: true }),
+      suggestRecoverCommandForPoint(session, point, { restoreManifests: true }),
     ));
-  const isDataLost = hasLostData(newestHost.state, ownSnapshot?.summary);
-  const participants = await listParticipants(session, hosts, point, attached, {
-    ...newJournal({
+  const isDataLost = hasLostData(hostWithNewestData.state, sameClusterSnapshot?.summary);
+  const participants = await checkHostsAndCreateParticipants(session, hosts, point, attached, {
+    ...createSharedJournalFields({
       way: source,
       choices,
       members: formatInitialCluster(members),
       oldMembers: oldMembers.all,
       // The store's address can contain credentials, so other machines do not get it.
-      storeWords: isLocal ? listStoreWords(session) : [],
+      storeWords: isLocal ? listStoreCliArguments(session) : [],
     }),
     ...(plan && { plan: serializePlan(plan) }),
     nextSteps: [
-      ...(versions?.next ?? []),
-      ...(isDataLost ? [describeRetentionStep(session, choices.cluster)] : []),
+      ...(versionFindings?.next ?? []),
+      ...(isDataLost ? [describeHowToResumeRetention(session, choices.cluster)] : []),
     ],
   });
   if (!isLocal) await requireAllHostsOrConsent(session, participants[0]!, oldMembers, members, unreachable);
@@ -139,15 +150,15 @@ export async function planRecovery(
     isResumed: false,
     lastMembers: oldMembers.last,
     warnings: [
-      ...(point?.warnings ?? listMemberWarnings(newestHost.state)),
-      ...(versions?.warnings ?? []),
+      ...(point?.warnings ?? listMemberAlarmAndAuthWarnings(hostWithNewestData.state)),
+      ...(versionFindings?.warnings ?? []),
       ...otherClusterWarnings,
     ],
     lines: [
       point === undefined
-        ? `The data of ${newestHost.member.name}: ${describeMemberSource(newestHost.state, isDataLost)}`
-        : `Restore point: ${describeSnapshotSource(newestHost.state, point)}`,
-      ...(versions?.lines ?? []),
+        ? `The data of ${hostWithNewestData.member.name}: ${describeRecoveryFromMember(hostWithNewestData.state, isDataLost)}`
+        : `Restore point: ${describeRestorePointAndLoss(hostWithNewestData.state, point)}`,
+      ...(versionFindings?.lines ?? []),
     ],
   };
 }
@@ -170,7 +181,7 @@ function listHostRemarks(
   ];
 }
 
-function collectBumpChoices(
+function collectRevisionBumpInputs(
   { options }: Session,
   hosts: readonly MemberHost[],
   givenPlan: RecoveryPlan | undefined,
@@ -178,8 +189,8 @@ function collectBumpChoices(
   const revisions = hosts.flatMap(({ state: { data, cluster }, journal }) => [
     // With `--recovery-plan`, members that are already recovered report the plan's new revision, so only this host's
     // own history counts.
-    findLiveRevision({ data, cluster: givenPlan === undefined ? cluster : undefined }),
-    findJournalRevision(journal),
+    findHighestMemberRevision({ data, cluster: givenPlan === undefined ? cluster : undefined }),
+    findHighestRevisionInJournal(journal),
   ]);
   return {
     seenRevision: Math.max(...revisions),
@@ -211,14 +222,14 @@ function chooseSource(
     silentMembers: isLocal && options.dropOtherMembers !== true ? silentMembers.sort() : [],
     commands: {
       member: suggestRecoveryFromMember(session, point?.snapshot.summary.cluster),
-      snapshot: point === undefined ? '' : suggestRecoveryTo(session, point),
+      snapshot: point === undefined ? '' : suggestRecoverCommandForPoint(session, point),
     },
     ask: options.yes === true ? undefined : ask,
     explain: report.explain,
   });
 }
 
-function collectChoices(
+function collectPlanChoices(
   { options, requireStore }: Session,
   snapshot: OpenedSnapshot | undefined,
   point: RestorePlan | undefined,
@@ -251,7 +262,7 @@ function chooseMembers(
   { inDatabase, last }: OldMembers,
   choices: PlanChoices,
 ): InitialCluster {
-  if (!session.isLocal) return listMembersOfHosts(hosts);
+  if (!session.isLocal) return buildInitialClusterFromHosts(hosts);
   return chooseNewMembers(
     source === 'member' ? [inDatabase, last] : [last, inDatabase],
     hosts[0]!.member,
@@ -259,7 +270,7 @@ function chooseMembers(
   );
 }
 
-function listStoreWords({ storeOptions: { store, keyFile, passphraseFile } }: Session): string[] {
+function listStoreCliArguments({ storeOptions: { store, keyFile, passphraseFile } }: Session): string[] {
   return [
     '--store',
     store,
@@ -269,26 +280,27 @@ function listStoreWords({ storeOptions: { store, keyFile, passphraseFile } }: Se
 }
 
 /** Checks that every host has the space and the programs for the recovery, and gives each its journal. */
-async function listParticipants(
+async function checkHostsAndCreateParticipants(
   session: Session,
   hosts: readonly MemberHost[],
   point: RestorePlan | undefined,
   attachedFiles: AttachedFiles,
-  sharedFields: ReturnType<typeof newJournal>,
+  sharedFields: ReturnType<typeof createSharedJournalFields>,
 ): Promise<Participant[]> {
   const memberBytes = hosts.map(({ state: { data } }) => (typeof data === 'string' ? 0 : data.bytes));
-  const bytes = point === undefined ? Math.max(...memberBytes) : countRestoredBytes(point.snapshot.summary);
+  const bytes =
+    point === undefined ? Math.max(...memberBytes) : estimateRestoredDatabaseBytes(point.snapshot.summary);
   await runOnAll(session, hosts, ({ run, member }) => run.requireSpace({ member, bytes }));
   const version = point?.snapshot.summary.etcd.version ?? hosts[0]!.member.version;
-  const installers = await planTools(
+  const installers = await planRestoreToolInstallation(
     session,
     hosts,
     version,
-    point && (await createToolCheck(point.snapshot)),
+    point && (await createToolVersionCheck(point.snapshot)),
   );
   return runOnAll(session, hosts, async ({ name, run, member, newHost }, at): Promise<Participant> => {
-    const isReplacing = sharedFields.choices.restoresManifests === true && newHost === undefined;
-    const hostFields = isReplacing ? await planReplacedFiles(member, attachedFiles) : { host: member };
+    const replacesManifests = sharedFields.choices.restoresManifests === true && newHost === undefined;
+    const hostFields = replacesManifests ? await planReplacedFiles(member, attachedFiles) : { host: member };
     // The programs get their paths when they are installed, which is before the journal is first written.
     const journal = {
       ...sharedFields,
@@ -301,7 +313,7 @@ async function listParticipants(
 }
 
 /** Returns a function that throws if a program is too old for the snapshot. */
-async function createToolCheck(snapshot: OpenedSnapshot): Promise<(tool: RestoreTool) => void> {
+async function createToolVersionCheck(snapshot: OpenedSnapshot): Promise<(tool: RestoreTool) => void> {
   const { clusterVersion } = await readAlarmsAndAuthState(snapshot);
   return (tool) => requireCompatibleTool(snapshot.summary, clusterVersion, tool);
 }
@@ -315,11 +327,11 @@ async function requireAllHostsOrConsent(
 ): Promise<void> {
   const listExcluded = (oldMembers: readonly KnownMember[]) =>
     listExcludedMembers(oldMembers, members, first.journal.host);
-  await requireMembersStopped(first, listExcluded(all), unreachable);
+  await requireExcludedMembersStopped(first, listExcluded(all), unreachable);
   const missingVoters = listExcluded(last.filter(({ learner }) => !learner))
     .map(formatMemberName)
     .sort();
-  requireConsentToExclude(
+  requireConsentToExcludeHosts(
     session,
     missingVoters.length > 0 ? missingVoters : unreachable.map(({ name }) => name),
   );

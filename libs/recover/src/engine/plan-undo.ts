@@ -11,12 +11,17 @@ import { planUndoBump } from '@etcd-kloset/restore-plan';
 import { RecoverError } from '../errors.ts';
 import { parseMinor } from '../host/choose-tools.ts';
 import { type MemberState } from '../host/inspect-host.ts';
-import { findJournalRevision, type Journal, parseJournalPlan, type UndoPlan } from '../host/journal.ts';
+import {
+  findHighestRevisionInJournal,
+  type Journal,
+  parseJournalPlan,
+  type UndoPlan,
+} from '../host/journal.ts';
 import { formatMemberName } from '../host/members.ts';
 import { type OldData } from '../host/pre-recovery-data.ts';
 import { runOnAll } from '../run-on-all.ts';
-import { findLiveRevision } from './choose-source.ts';
-import { describeNewCluster } from './other-host-instructions.ts';
+import { findHighestMemberRevision } from './choose-source.ts';
+import { getNewClusterTitleAndMembers } from './other-host-instructions.ts';
 import { type Participant } from './participants.ts';
 import { type Session } from './session.ts';
 
@@ -39,9 +44,9 @@ export interface Undo {
 }
 
 /** @throws RecoverError `recover.nothing-there`, `recover.still-runs` */
-export async function decideUndo(session: Session, participants: readonly Participant[]): Promise<Undo> {
+export async function planUndo(session: Session, participants: readonly Participant[]): Promise<Undo> {
   const oldData = await runOnAll(session, participants, ({ run, journal }) => run.readOldData(journal));
-  const sourceIndex = chooseSourceIndex(participants, oldData);
+  const sourceIndex = findNewestCopyableOldDataIndex(participants, oldData);
   const oldRevisions = oldData.flatMap((data) => data?.revision ?? []);
   const oldRevision = oldRevisions.length === 0 ? undefined : Math.max(...oldRevisions);
   const interruptedJournal = participants.find(({ journal }) =>
@@ -53,22 +58,22 @@ export async function decideUndo(session: Session, participants: readonly Partic
     const source = undoPlan !== undefined && !undone.includes('bump') ? participants[sourceIndex] : undefined;
     return { undoPlan, servedRevision, source, oldRevision, discardedRevisions: undefined, laterMembers: [] };
   }
-  const swappedParticipants = participants.filter(({ journal }) => mayHaveServed(journal));
-  const states = await runOnAll(session, swappedParticipants, ({ run, journal }) =>
+  const hostsWithRecoveredData = participants.filter(({ journal }) => mayHaveServedRecoveredData(journal));
+  const states = await runOnAll(session, hostsWithRecoveredData, ({ run, journal }) =>
     run.inspectMember({ member: journal.host }),
   );
   const journal = chooseRepresentativeJournal(participants);
-  if (!session.isLocal) requireNoJoinedMember(journal, states);
-  const liveRevision = Math.max(0, ...states.map(findLiveRevision));
+  if (!session.isLocal) requireNoMemberJoinedLater(journal, states);
+  const liveRevision = Math.max(0, ...states.map(findHighestMemberRevision));
   const servedRevision = Math.max(
     liveRevision,
-    ...participants.map((participant) => findJournalRevision(participant.journal)),
+    ...participants.map((participant) => findHighestRevisionInJournal(participant.journal)),
   );
-  const swappedNames = swappedParticipants.map((participant) => participant.journal.host.name);
-  const undoPlan = planBump(
+  const recoveredMemberNames = hostsWithRecoveredData.map((participant) => participant.journal.host.name);
+  const undoPlan = planOldDataRestoreWithBump(
     { ...journal, servedRevision },
     oldData[sourceIndex],
-    swappedNames,
+    recoveredMemberNames,
     session.options.bumpRevision,
   );
   const { host, before = [] } = journal;
@@ -80,7 +85,9 @@ export async function decideUndo(session: Session, participants: readonly Partic
     source: undoPlan && participants[sourceIndex],
     oldRevision,
     discardedRevisions:
-      swappedParticipants.length === 0 ? 0 : countWritesSince(swappedParticipants[0]!.journal, liveRevision),
+      hostsWithRecoveredData.length === 0
+        ? 0
+        : countRevisionsSinceRecovery(hostsWithRecoveredData[0]!.journal, liveRevision),
     laterMembers: session.isLocal
       ? runningNames.filter((name) => name !== host.name && !before.includes(name))
       : [],
@@ -91,7 +98,7 @@ export async function decideUndo(session: Session, participants: readonly Partic
  * Returns the index of the host with the newest old data, or -1 if that cannot be copied to the others. In the middle of
  * an upgrade, only the hosts with the oldest etcd write a copy that all can read.
  */
-function chooseSourceIndex(
+function findNewestCopyableOldDataIndex(
   participants: readonly Participant[],
   oldData: readonly (OldData | undefined)[],
 ): number {
@@ -103,15 +110,15 @@ function chooseSourceIndex(
   );
 }
 
-function countWritesSince(journal: Journal, liveRevision: number): number | undefined {
+function countRevisionsSinceRecovery(journal: Journal, liveRevision: number): number | undefined {
   const { revision, bumpRevision } = parseJournalPlan(journal);
   return liveRevision === 0
     ? undefined
     : Math.max(0, liveRevision - (journal.expected?.revision ?? revision + bumpRevision));
 }
 
-function requireNoJoinedMember(journal: Journal, states: readonly MemberState[]): void {
-  const plannedUrls = [...describeNewCluster(journal).members.values()].flat();
+function requireNoMemberJoinedLater(journal: Journal, states: readonly MemberState[]): void {
+  const plannedUrls = [...getNewClusterTitleAndMembers(journal).members.values()].flat();
   const joinedMember = states
     .flatMap(({ cluster }) => cluster?.members ?? [])
     .find(({ peerUrls }) => !peerUrls.some((url) => plannedUrls.includes(url)));
@@ -131,7 +138,7 @@ function chooseRepresentativeJournal(participants: readonly Participant[]): Jour
   const journals = participants.map(({ journal }) => journal);
   return (
     journals.find(({ done }) => done.includes('start')) ??
-    journals.find((journal) => !mayHaveServed(journal)) ??
+    journals.find((journal) => !mayHaveServedRecoveredData(journal)) ??
     journals[0]!
   );
 }
@@ -140,26 +147,26 @@ function chooseRepresentativeJournal(participants: readonly Participant[]): Jour
  * Plans the cluster that is restored from a copy of the old data. Returns undefined if there is no revision bump, or if
  * not all old members take part.
  *
- * @param undone the names of the members that this command undoes
+ * @param undoneMemberNames the names of the members that this command undoes
  * @param requestedBump the value of `--bump-revision`
  */
-function planBump(
+function planOldDataRestoreWithBump(
   journal: Journal,
   oldData: OldData | undefined,
-  undone: readonly string[],
+  undoneMemberNames: readonly string[],
   requestedBump: number | undefined,
 ): UndoPlan | undefined {
-  if (oldData === undefined || !mayHaveServed(journal)) return undefined;
+  if (oldData === undefined || !mayHaveServedRecoveredData(journal)) return undefined;
   const bumpRevision = planUndoBump({
     oldRevision: oldData.revision,
-    servedRevision: findJournalRevision(journal),
+    servedRevision: findHighestRevisionInJournal(journal),
     recoveryBump: parseJournalPlan(journal).bumpRevision,
     requestedBump,
   });
   if (bumpRevision === 0) return undefined;
   const voters = oldData.members.filter(({ learner }) => !learner);
   const names = voters.map(({ name }) => name);
-  if (names.toSorted().join() !== undone.toSorted().join()) return undefined;
+  if (names.toSorted().join() !== undoneMemberNames.toSorted().join()) return undefined;
   return {
     revision: oldData.revision,
     token: newClusterToken(`undo-${journal.id}`),
@@ -174,10 +181,10 @@ export function listUndoWarnings(
   { undoPlan, oldRevision }: Undo,
 ): string[] {
   const journal = chooseRepresentativeJournal(participants);
-  if (!mayHaveServed(journal)) return [];
+  if (!mayHaveServedRecoveredData(journal)) return [];
   const { revision, bumpRevision } = parseJournalPlan(journal);
   // One member of several may only have lagged behind the others.
-  const hasAllMembers = participants.length === describeNewCluster(journal).members.size;
+  const hasAllMembers = participants.length === getNewClusterTitleAndMembers(journal).members.size;
   if (hasAllMembers && oldRevision !== undefined && oldRevision < revision) {
     return [
       `the old data ends at revision ${formatCount(oldRevision)}, before the restore point at ${formatCount(revision)}, ` +
@@ -196,6 +203,6 @@ export function listUndoWarnings(
   ];
 }
 
-function mayHaveServed({ done }: Journal): boolean {
+function mayHaveServedRecoveredData({ done }: Journal): boolean {
   return done.includes('place');
 }

@@ -31,7 +31,7 @@ interface Candidate {
  * @returns for each host, the function that installs its programs. Nothing is uploaded before that is called.
  * @throws RecoverError `recover.no-tool`
  */
-export async function planTools(
+export async function planRestoreToolInstallation(
   session: Session,
   targets: readonly Target[],
   version: string | undefined,
@@ -40,15 +40,20 @@ export async function planTools(
   const { options, isLocal, signal } = session;
   const hosts = await runOnAll(session, targets, async (target) => {
     const { restore, etcd, inImage } = await target.run.findTools({ member: target.member, version });
-    const isUsed = restore !== undefined && options.etcdutl === undefined;
-    return { ...target, etcd, inImage, tool: isUsed ? await target.run.identifyTool(restore) : undefined };
+    const mayUseHostTool = restore !== undefined && options.etcdutl === undefined;
+    return {
+      ...target,
+      etcd,
+      inImage,
+      tool: mayUseHostTool ? await target.run.identifyTool(restore) : undefined,
+    };
   });
   const matchesVersion = (tool: RestoreTool | undefined): boolean => isSameMinor(tool?.version, version);
-  const donor = hosts.find(({ tool }) => matchesVersion(tool));
+  const hostWithMatchingTool = hosts.find(({ tool }) => matchesVersion(tool));
   const givenFile = options.etcdutl && (await requireLocalProgram(options.etcdutl));
   const givenTool = givenFile !== undefined && isLocal ? await findRestoreTool(givenFile, signal) : undefined;
-  const pathTool =
-    (givenFile ?? donor) === undefined
+  const toolOnLocalPath =
+    (givenFile ?? hostWithMatchingTool) === undefined
       ? await findRestoreTool(undefined, signal).catch(() => undefined)
       : undefined;
 
@@ -62,15 +67,21 @@ export async function planTools(
     const { tool } = host;
     const ownCandidates = tool === undefined ? [] : [{ tool, install: () => host.run.keepTool(tool.path) }];
     if (matchesVersion(tool)) return ownCandidates;
-    if (donor?.tool !== undefined) {
-      const { program, path: file } = donor.tool;
+    if (hostWithMatchingTool?.tool !== undefined) {
+      const { program, path: file } = hostWithMatchingTool.tool;
       return [
-        { tool: donor.tool, install: () => uploadTool(host, program, receiveFile(donor.run, file)) },
+        {
+          tool: hostWithMatchingTool.tool,
+          install: () => uploadTool(host, program, receiveFile(hostWithMatchingTool.run, file)),
+        },
         ...ownCandidates,
       ];
     }
-    const isPathToolBetter = pathTool !== undefined && (tool === undefined || matchesVersion(pathTool));
-    return isPathToolBetter ? [toLocalCandidate(pathTool.path, pathTool), ...ownCandidates] : ownCandidates;
+    const isPathToolBetter =
+      toolOnLocalPath !== undefined && (tool === undefined || matchesVersion(toolOnLocalPath));
+    return isPathToolBetter
+      ? [toLocalCandidate(toolOnLocalPath.path, toolOnLocalPath), ...ownCandidates]
+      : ownCandidates;
   };
   const hostsWithoutTool = hosts.filter((host) => listCandidates(host).length === 0);
   if (hostsWithoutTool.length > 0) throw noToolError(session, hostsWithoutTool, version);
@@ -78,14 +89,14 @@ export async function planTools(
     const candidates = listCandidates(host);
     if (candidates[0]!.tool !== undefined) requireCompatible(candidates[0]!.tool);
     return async () => {
-      const tool = await installFirstWorking(session, host, candidates);
+      const tool = await installFirstWorkingTool(session, host, candidates);
       requireCompatible(tool);
       return { restore: tool.path, etcd: host.etcd && (await host.run.keepTool(host.etcd)) };
     };
   });
 }
 
-async function installFirstWorking(
+async function installFirstWorkingTool(
   session: Session,
   target: Target,
   [first, ...otherCandidates]: readonly Candidate[],
@@ -97,7 +108,7 @@ async function installFirstWorking(
     if (otherCandidates.length === 0 || !isKlosetError(error) || !error.code.startsWith('restore.'))
       throw error;
     session.report.warn(error.message);
-    return installFirstWorking(session, target, otherCandidates);
+    return installFirstWorkingTool(session, target, otherCandidates);
   }
 }
 
@@ -124,7 +135,10 @@ function noToolError(
  * Finds an etcd server binary for the `target` host. If that host has none, the binary is copied from the `donor` host.
  * @returns the function that installs it
  */
-export async function planEtcd(target: Target, donor: Target): Promise<() => Promise<string>> {
+export async function planEtcdBinaryInstallation(
+  target: Target,
+  donor: Target,
+): Promise<() => Promise<string>> {
   const findEtcdOnHost = async ({ run, member }: Target): Promise<string | undefined> =>
     (await run.findTools({ member, version: member.version })).etcd;
   const ownFile = await findEtcdOnHost(target);

@@ -5,7 +5,7 @@ import { readPlan, type RecoveryPlan } from '../recovery-plan.ts';
 import { type Session } from './session.ts';
 
 /** Reads the file of `--recovery-plan`, with which the first host's recovery continues on this one. */
-export async function readGivenPlan(
+export async function readRecoveryPlanOption(
   { options, requireStore }: Session,
   previous: Journal | undefined,
 ): Promise<RecoveryPlan | undefined> {
@@ -15,7 +15,7 @@ export async function readGivenPlan(
   return plan;
 }
 
-const REPLACE =
+const REPLACE_MEMBER_ADVICE =
   'replace the member with `etcdctl member remove`, `etcdctl member add` and an empty data directory.';
 
 /**
@@ -30,7 +30,7 @@ export function requirePlanNotYetUsed({ token, madeOn }: RecoveryPlan, last: Jou
     return;
   if (last.state === 'done') {
     throw new RecoverError('recover.nothing-there', 'this host was already recovered with this plan', {
-      advice: `If etcd is not running, read its log. If its data is lost again, ${REPLACE}\nTo undo the recovery: ${PROGRAM} recover --undo`,
+      advice: `If etcd is not running, read its log. If its data is lost again, ${REPLACE_MEMBER_ADVICE}\nTo undo the recovery: ${PROGRAM} recover --undo`,
     });
   }
   throw new RecoverError(
@@ -38,7 +38,7 @@ export function requirePlanNotYetUsed({ token, madeOn }: RecoveryPlan, last: Jou
     'this host left the recovered cluster with --undo, and cannot use the plan again',
     {
       advice:
-        `If that cluster is serving, ${REPLACE}\n` +
+        `If that cluster is serving, ${REPLACE_MEMBER_ADVICE}\n` +
         `If the recovery was undone on every host, start again on ${madeOn} without a plan.`,
     },
   );

@@ -16,22 +16,22 @@
  * 10. With `--ssh`, the owner key and the store's credentials never leave the operator's machine.
  */
 import { suggestCommand } from '@etcd-kloset/errors';
-import { removePlaintextFolders } from '@etcd-kloset/restore';
+import { removeAbandonedPlaintextFolders } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
 import { type Journal } from '../host/journal.ts';
-import { adviseOnRecoveryFailure, adviseOnUndoFailure } from './advise-on-failure.ts';
+import { registerRecoveryFailureAdvice, registerUndoFailureAdvice } from './advise-on-failure.ts';
 import { AttachedFiles } from './attached-files.ts';
 import { checkHosts } from './check-hosts.ts';
-import { offerNewestWrite } from './choose-source.ts';
-import { handOverToDistribution, hasOwnRestoreCommand } from './hand-over.ts';
-import { type Hosts, withHosts } from './hosts.ts';
+import { askToRestoreNewestWrite } from './choose-source.ts';
+import { prepareDistributionRestore, hasDistributionRestoreCommand } from './hand-over.ts';
+import { type Hosts, withInspectedHosts } from './hosts.ts';
 import { setUpReplacementHost } from './inspect-members.ts';
 import { PlanOnly } from './phases.ts';
 import { planRecovery, type RequestedSource } from './plan-recovery.ts';
-import { readGivenPlan } from './read-given-plan.ts';
+import { readRecoveryPlanOption } from './read-given-plan.ts';
 import { rejoinHosts } from './rejoin.ts';
-import { openLastGoodSnapshot, openPlannedPoint, openRestorePoint } from './restore-point.ts';
-import { listJournalHolders, needsStoreToResume, resumeRecovery } from './resume-recovery.ts';
+import { openLastGoodSnapshot, openRestorePointOfPlan, openRestorePoint } from './restore-point.ts';
+import { listHostsWithJournal, needsStoreToResume, rebuildInterruptedRecovery } from './resume-recovery.ts';
 import { runRecovery } from './run-recovery.ts';
 import { type RecoverRequest, type Session, startSession, withOpenStore } from './session.ts';
 import { undoRecovery } from './undo.ts';
@@ -41,13 +41,13 @@ export async function recover(request: RecoverRequest): Promise<0 | 1> {
   const session = startSession(request);
   const { options, report } = session;
   try {
-    await removePlaintextFolders(report);
+    await removeAbandonedPlaintextFolders(report);
     // Talos has no SSH and no shell, so there is no host to inspect.
     if (options.distribution === 'talos' && options.undo !== true && options.check !== true)
       return await withOpenStore(session, async (sessionWithStore) =>
-        handOverToDistribution(sessionWithStore, undefined, await openSource(sessionWithStore)),
+        prepareDistributionRestore(sessionWithStore, undefined, await openRecoverySource(sessionWithStore)),
       );
-    return await withHosts(session, (hosts) => runOnHosts(session, hosts));
+    return await withInspectedHosts(session, (hosts) => runRequestedRecoverAction(session, hosts));
   } catch (error) {
     if (!(error instanceof PlanOnly)) throw error;
     // --json: with --dry-run, or with --ssh and without --yes
@@ -58,7 +58,7 @@ export async function recover(request: RecoverRequest): Promise<0 | 1> {
   }
 }
 
-async function runOnHosts(session: Session, connected: Hosts): Promise<0 | 1> {
+async function runRequestedRecoverAction(session: Session, connected: Hosts): Promise<0 | 1> {
   const { options } = session;
   const { hosts } = connected;
   if (options.check === true) return checkHosts(session, connected);
@@ -71,15 +71,15 @@ async function runOnHosts(session: Session, connected: Hosts): Promise<0 | 1> {
   if (options.undo === true) return undoRecovery(session, connected);
   const undoingHost = hosts.find(({ journal }) => journal?.state === 'undoing');
   if (undoingHost !== undefined) {
-    adviseOnUndoFailure(session, listJournalHolders(hosts, undoingHost.journal!));
+    registerUndoFailureAdvice(session, listHostsWithJournal(hosts, undoingHost.journal!));
     throw new RecoverError('recover.under-way', `an undo was interrupted on ${undoingHost.name}`);
   }
   const interruptedJournal = hosts.find(({ journal }) => journal?.state === 'under way')?.journal;
   if (interruptedJournal === undefined)
     return withOpenStore(session, (sessionWithStore) => beginRecovery(sessionWithStore, connected));
-  adviseOnRecoveryFailure(session, listJournalHolders(hosts, interruptedJournal));
+  registerRecoveryFailureAdvice(session, listHostsWithJournal(hosts, interruptedJournal));
   const resumeInterruptedRecovery = async (current: Session): Promise<0 | 1> =>
-    runRecovery(current, await resumeRecovery(current, connected, interruptedJournal));
+    runRecovery(current, await rebuildInterruptedRecovery(current, connected, interruptedJournal));
   return needsStoreToResume(session, hosts, interruptedJournal)
     ? withOpenStore(session, resumeInterruptedRecovery)
     : resumeInterruptedRecovery(session);
@@ -87,17 +87,17 @@ async function runOnHosts(session: Session, connected: Hosts): Promise<0 | 1> {
 
 async function beginRecovery(session: Session, connected: Hosts): Promise<0 | 1> {
   const firstHost = connected.hosts[0]!;
-  const source = await openSource(session, firstHost.journal);
+  const source = await openRecoverySource(session, firstHost.journal);
   const needsSetUp = session.isLocal && firstHost.member === undefined;
   const hosts = needsSetUp
     ? [await setUpReplacementHost(session, firstHost, source.snapshot, source.attached)]
     : connected.hosts;
-  const distributionHost = hosts.find(hasOwnRestoreCommand);
-  if (distributionHost !== undefined) return handOverToDistribution(session, distributionHost, source);
+  const distributionHost = hosts.find(hasDistributionRestoreCommand);
+  if (distributionHost !== undefined) return prepareDistributionRestore(session, distributionHost, source);
   return runRecovery(session, await planRecovery(session, { ...connected, hosts }, source));
 }
 
-async function openSource(session: Session, previous?: Journal): Promise<RequestedSource> {
+async function openRecoverySource(session: Session, previous?: Journal): Promise<RequestedSource> {
   const { options } = session;
   if (options.fromMember === true) {
     const snapshot = await openLastGoodSnapshot(session);
@@ -108,10 +108,10 @@ async function openSource(session: Session, previous?: Journal): Promise<Request
       givenPlan: undefined,
     };
   }
-  const givenPlan = await readGivenPlan(session, previous);
-  const time = (await offerNewestWrite(session)) ? 'now' : options.time;
+  const givenPlan = await readRecoveryPlanOption(session, previous);
+  const time = (await askToRestoreNewestWrite(session)) ? 'now' : options.time;
   const point = await (givenPlan === undefined
     ? openRestorePoint(session, { ...options, time })
-    : openPlannedPoint(session, givenPlan));
+    : openRestorePointOfPlan(session, givenPlan));
   return { point, snapshot: point.snapshot, attached: new AttachedFiles(session, point.snapshot), givenPlan };
 }

@@ -9,7 +9,7 @@ import { runOnAll } from '../run-on-all.ts';
 import { type UnreachableHost } from '../ssh/connect-to-hosts.ts';
 import { type AttachedFiles } from './attached-files.ts';
 import {
-  onAllHosts,
+  formatAllHostsSuffix,
   type Participant,
   type RunStep,
   runStepOnAll,
@@ -17,9 +17,9 @@ import {
   updateJournals,
 } from './participants.ts';
 import { type Phase } from './phases.ts';
-import { restoreSnapshotOnHosts, saveNewestMember } from './restore-on-hosts.ts';
+import { restoreSnapshotOnHosts, saveNewestMemberDataAsSnapshot } from './restore-on-hosts.ts';
 import { type Session } from './session.ts';
-import { readReplacements } from './upgrade-rollback.ts';
+import { readReplacementFileContents } from './upgrade-rollback.ts';
 
 /** A recovery that has been planned or rebuilt from journals, but not yet confirmed. */
 export interface Recovery {
@@ -44,17 +44,18 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
   const firstParticipant = participants[0]!;
   const { way: recoveryMethod, host, id, choices } = firstParticipant.journal;
   const controlPlaneHosts = participants.filter(({ journal }) => hasControlPlanePods(journal.host));
-  const hostsSuffix = onAllHosts(session);
-  const toStep =
+  const hostsSuffix = formatAllHostsSuffix(session);
+  const createStepRunner =
     (step: RecoveryStep): RunStep =>
     ({ run, journal }) =>
       run.runRecoveryStep({ journal, step, isHostByHost: session.isLocal });
-  const runStep = (step: RecoveryStep): Promise<unknown> => runStepOnAll(session, participants, toStep(step));
-  const stop = `stop etcd${controlPlaneHosts.length > 0 ? ' and the control plane' : ''}${hostsSuffix}`;
+  const runStep = (step: RecoveryStep): Promise<unknown> =>
+    runStepOnAll(session, participants, createStepRunner(step));
+  const stopDescription = `stop etcd${controlPlaneHosts.length > 0 ? ' and the control plane' : ''}${hostsSuffix}`;
 
-  const saveMember: Phase[] = [
+  const saveMemberDataPhases: Phase[] = [
     {
-      what: stop,
+      what: stopDescription,
       act: async () => {
         await installTools(session, participants);
         await updateJournals(session, participants);
@@ -63,10 +64,10 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
     },
     {
       what: 'store the newest data of a member as a snapshot',
-      act: () => saveNewestMember(session, participants),
+      act: () => saveNewestMemberDataAsSnapshot(session, participants),
     },
   ];
-  const startClients: Phase = {
+  const startControlPlanePhase: Phase = {
     what: `start the control plane${hostsSuffix}`,
     act: async () => {
       const { members, revision, bumpRevision } = parseJournalPlan(firstParticipant.journal);
@@ -76,12 +77,12 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
         const { run, journal } = controlPlaneHosts[0]!;
         await run.deleteStaleLeases({ host: journal.host, revision: revision + bumpRevision });
       }
-      await runStepOnAll(session, controlPlaneHosts, toStep('clients'));
+      await runStepOnAll(session, controlPlaneHosts, createStepRunner('clients'));
       await runOnAll(session, participants, ({ run, journal }) => run.finishNewNode(journal));
     },
   };
   return [
-    ...(recoveryMethod === 'member' ? saveMember : []),
+    ...(recoveryMethod === 'member' ? saveMemberDataPhases : []),
     {
       what: `restore the snapshot${hostsSuffix}, beside the old data`,
       act: async () => {
@@ -99,12 +100,13 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
           return run.putFiles({
             journal,
             attached: missingFiles,
-            replacements: await readReplacements(journal, attached),
+            replacements: await readReplacementFileContents(journal, attached),
           });
         }),
     },
     {
-      what: recoveryMethod === 'member' ? `make sure that etcd is still stopped${hostsSuffix}` : stop,
+      what:
+        recoveryMethod === 'member' ? `make sure that etcd is still stopped${hostsSuffix}` : stopDescription,
       act: () => runStep('stop'),
     },
     {
@@ -115,9 +117,12 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
       what: `move the restored data${choices.restoresManifests === true ? " and the backup's manifests" : ''} into place`,
       act: () => runStep('place'),
     },
-    { what: `start etcd${hostsSuffix}`, act: () => startEtcdInTurn(session, participants, toStep('start')) },
+    {
+      what: `start etcd${hostsSuffix}`,
+      act: () => startEtcdInTurn(session, participants, createStepRunner('start')),
+    },
     { what: 'wait for etcd, and compare its hash with the snapshot', act: () => runStep('check') },
-    ...(controlPlaneHosts.length > 0 ? [startClients] : []),
+    ...(controlPlaneHosts.length > 0 ? [startControlPlanePhase] : []),
   ];
 }
 

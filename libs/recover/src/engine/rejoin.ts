@@ -12,12 +12,12 @@ import { getRecoveryFolderNames, type RecoverableMember } from '../host/member-f
 import { isSameMember } from '../host/members.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { unreachableError } from '../ssh/connect-to-hosts.ts';
-import { suggestForSameHosts } from './commands.ts';
+import { suggestRecoverForSameHosts } from './commands.ts';
 import { type Host, type Hosts, noMemberError } from './hosts.ts';
-import { confirmPlan, formatNumbered, formatPhases, type Phase, runPhases } from './phases.ts';
-import { planEtcd } from './provide-tools.ts';
+import { confirmPlan, formatNumberedList, formatPhases, type Phase, runPhases } from './phases.ts';
+import { planEtcdBinaryInstallation } from './provide-tools.ts';
 import { type Session } from './session.ts';
-import { chooseExitCode, verifyCluster } from './verify-cluster.ts';
+import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluster.ts';
 
 interface MemberHost extends Host {
   readonly member: RecoverableMember;
@@ -38,12 +38,12 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
     return { ...host, member: host.member, state: await host.run.inspectMember({ member: host.member }) };
   });
   const members = inspectedHosts.filter(({ name }) => !options.rejoin.includes(name));
-  const servingHost = requireServing(members);
+  const servingHost = requireHostWithQuorum(members);
   const cluster = servingHost.state.cluster!;
   const returningHosts: ReturningHost[] = [];
   for (const host of inspectedHosts.filter((host) => !members.includes(host))) {
-    const entry = cluster.members.find((member) => isSameMember(member, host.member));
-    if (host.joinState === undefined && entry?.status !== undefined && !entry.learner) {
+    const existingMember = cluster.members.find((member) => isSameMember(member, host.member));
+    if (host.joinState === undefined && existingMember?.status !== undefined && !existingMember.learner) {
       report.explain(`${host.name} is already a member of this cluster.`);
       continue;
     }
@@ -54,7 +54,7 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
     });
     const { clusterId } = cluster;
     const resumedState =
-      host.joinState?.clusterId === clusterId && entry !== undefined ? host.joinState : undefined;
+      host.joinState?.clusterId === clusterId && existingMember !== undefined ? host.joinState : undefined;
     const join = resumedState ?? {
       id: newRecoveryId(),
       host: host.member,
@@ -65,12 +65,13 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
     returningHosts.push({
       ...host,
       join,
-      installEtcd: resumedState === undefined ? await planEtcd(host, servingHost) : undefined,
+      installEtcd:
+        resumedState === undefined ? await planEtcdBinaryInstallation(host, servingHost) : undefined,
     });
   }
 
   const names = returningHosts.map(({ name }) => name);
-  const phases = returningHosts.length === 0 ? [] : listPhases(session, servingHost, returningHosts);
+  const phases = returningHosts.length === 0 ? [] : listRejoinPhases(session, servingHost, returningHosts);
   const document = { clusterId: cluster.clusterId, rejoined: names };
   const text = `${formatNameList(names)} will join the cluster of ${servingHost.name}. Their own etcd data will be moved aside.\n${formatPhases(session, phases)}`;
   const plan = { ...document, steps: phases.map(({ what }) => what) };
@@ -78,7 +79,7 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
   report.adviseOnFailure(
     () =>
       `The cluster of ${servingHost.name} was not stopped. The returning hosts may be stopped, and stay so until they have joined.\n` +
-      `To resume: ${suggestForSameHosts(session, { rejoin: options.rejoin.join(',') })}`,
+      `To resume: ${suggestRecoverForSameHosts(session, { rejoin: options.rejoin.join(',') })}`,
   );
   await runPhases(session, phases);
 
@@ -106,15 +107,19 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
     [
       ...(names.length === 0 ? [] : [`${formatNameList(names)} joined the cluster`, '']),
       formatChecks(checks),
-      ...(followUpSteps.length === 0 ? [] : ['', formatNumbered('Next:', followUpSteps)]),
+      ...(followUpSteps.length === 0 ? [] : ['', formatNumberedList('Next:', followUpSteps)]),
     ].join('\n'),
   );
-  return chooseExitCode(session, checks);
+  return reportFailedChecksAndGetExitCode(session, checks);
 }
 
 /** All old control planes stop first, because two of them can have a quorum of their own. etcd allows one learner at a time. */
-function listPhases(session: Session, via: MemberHost, returning: readonly ReturningHost[]): Phase[] {
-  const retire: Phase = {
+function listRejoinPhases(
+  session: Session,
+  servingHost: MemberHost,
+  returning: readonly ReturningHost[],
+): Phase[] {
+  const stopOldMembersPhase: Phase = {
     what: `stop etcd and the control plane on ${formatNameList(returning.map(({ name }) => name))}, and move the old data aside`,
     act: () =>
       runOnAll(session, returning, async (host) => {
@@ -122,8 +127,8 @@ function listPhases(session: Session, via: MemberHost, returning: readonly Retur
         host.join = await host.run.retireOldMember({ ...host.join, etcd });
       }),
   };
-  const joins = returning.flatMap((host): Phase[] => {
-    const change = { via: via.member, member: host.member };
+  const joinPhases = returning.flatMap((host): Phase[] => {
+    const membershipChange = { via: servingHost.member, member: host.member };
     return [
       {
         what: `add ${host.name} as a learner, and wait until it has the data`,
@@ -131,7 +136,7 @@ function listPhases(session: Session, via: MemberHost, returning: readonly Retur
           if (host.join.stage === 'fetched') return;
           host.join = await host.run.fetchAsLearner({
             state: host.join,
-            members: await via.run.addLearner(change),
+            members: await servingHost.run.addLearner(membershipChange),
           });
         },
       },
@@ -139,16 +144,16 @@ function listPhases(session: Session, via: MemberHost, returning: readonly Retur
         what: `start etcd on ${host.name}, promote it to a voter, and start its control plane`,
         act: async () => {
           await host.run.startJoinedEtcd(host.join);
-          await via.run.promoteLearner(change);
+          await servingHost.run.promoteLearner(membershipChange);
           await host.run.finishJoin(host.join);
         },
       },
     ];
   });
-  return [retire, ...joins];
+  return [stopOldMembersPhase, ...joinPhases];
 }
 
-function requireServing(members: readonly MemberHost[]): MemberHost {
+function requireHostWithQuorum(members: readonly MemberHost[]): MemberHost {
   const servingHosts = members.filter(({ state }) => state.cluster?.quorum === true);
   const names = formatNameList(members.map(({ name }) => name));
   const advice =
@@ -164,17 +169,20 @@ function requireServing(members: readonly MemberHost[]): MemberHost {
 /**
  * Detects swapped `--ssh` and `--rejoin` hosts, which would replace the recovered cluster with the old one.
  */
-function requireNotRecoveredLater(host: MemberHost, via: MemberHost): void {
+function requireNotRecoveredLater(host: MemberHost, servingHost: MemberHost): void {
   const getRecoveryTime = ({ journal }: MemberHost): string =>
     journal === undefined || journal.state === 'undone' ? '' : journal.startedAt;
-  if (host.state.cluster?.quorum !== true || host.state.cluster.clusterId === via.state.cluster!.clusterId)
+  if (
+    host.state.cluster?.quorum !== true ||
+    host.state.cluster.clusterId === servingHost.state.cluster!.clusterId
+  )
     return;
-  if (getRecoveryTime(host) <= getRecoveryTime(via)) return;
+  if (getRecoveryTime(host) <= getRecoveryTime(servingHost)) return;
   throw new RecoverError(
     'recover.other-plan',
-    `${host.name} serves a cluster that was recovered later than that of ${via.name}`,
+    `${host.name} serves a cluster that was recovered later than that of ${servingHost.name}`,
     {
-      advice: `Nothing was changed. You probably mean --ssh ${host.name} --rejoin ${via.name}. If not, stop etcd on ${host.name} first.`,
+      advice: `Nothing was changed. You probably mean --ssh ${host.name} --rejoin ${servingHost.name}. If not, stop etcd on ${host.name} first.`,
     },
   );
 }

@@ -22,7 +22,7 @@ import { createRecoveryPlan, serializePlan } from '../recovery-plan.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type Destination, receiveFile, sendFile } from '../ssh/transfer.ts';
 import { type Participant, updateJournals } from './participants.ts';
-import { openPlannedPoint } from './restore-point.ts';
+import { openRestorePointOfPlan } from './restore-point.ts';
 import { type Session } from './session.ts';
 
 /**
@@ -39,15 +39,15 @@ export async function restoreSnapshotOnHosts(
   const pendingParticipants = participants.filter(({ journal }) => !journal.done.includes('restore'));
   if (pendingParticipants.length === 0) return;
   const plan = parseJournalPlan(pendingParticipants[0]!.journal);
-  const snapshot = openedSnapshot ?? (await openPlannedPoint(session, plan)).snapshot;
+  const snapshot = openedSnapshot ?? (await openRestorePointOfPlan(session, plan)).snapshot;
   const options = {
     token: plan.token,
     members: formatInitialCluster(plan.members),
     bumpRevision: plan.bumpRevision,
   };
   let prediction: Promise<Pick<Journal, 'expected' | 'alarms'>> | undefined;
-  await restoreOnHosts(session, pendingParticipants, 'ready', options, async (destinations) => {
-    await writeSnapshot(session, snapshot, destinations);
+  await restoreDatabaseFileOnHosts(session, pendingParticipants, 'ready', options, async (destinations) => {
+    await writeSnapshotFileToHosts(session, snapshot, destinations);
     // The prediction is computed while the hosts run etcdutl.
     prediction = predictHashAndAlarms(session, snapshot, plan.bumpRevision);
     prediction.catch(() => undefined);
@@ -63,7 +63,7 @@ export async function restoreSnapshotOnHosts(
  * Calls `write` to put a database file on every host, and restores that file into a subfolder of etcd's data directory. A failure
  * removes what was prepared.
  */
-export async function restoreOnHosts(
+export async function restoreDatabaseFileOnHosts(
   session: Session,
   participants: readonly Participant[],
   targetFolder: 'ready' | 'bumped',
@@ -93,7 +93,7 @@ export async function restoreOnHosts(
   }
 }
 
-async function writeSnapshot(
+async function writeSnapshotFileToHosts(
   { isLocal, report, signal }: Session,
   snapshot: OpenedSnapshot,
   destinations: readonly Destination[],
@@ -123,22 +123,22 @@ async function predictHashAndAlarms(
 }
 
 /** The step `save`: stores the newest data of the stopped members as a snapshot, from which all members are then restored. */
-export async function saveNewestMember(
+export async function saveNewestMemberDataAsSnapshot(
   session: Session,
   participants: readonly Participant[],
 ): Promise<void> {
   let plan = participants.find(({ journal }) => journal.plan !== undefined)?.journal.plan;
   if (plan === undefined) {
-    const { run, journal } = await findNewestMember(session, participants);
+    const { run, journal } = await findHostWithNewestData(session, participants);
     try {
       const copy = await run.copyMember({ journal, data: 'current' });
       // The store's key stays on this machine, so the database of another host comes here to be stored.
       plan = session.isLocal
-        ? await storeMemberCopy(session, journal, copy)
+        ? await importMemberCopyAndBuildPlan(session, journal, copy)
         : await withPlaintextFolder(async (folder) => {
             const file = path.join(folder, 'db');
             await pipeline(receiveFile(run, copy.file), createWriteStream(file, { mode: 0o600 }));
-            return storeMemberCopy(session, journal, { ...copy, file });
+            return importMemberCopyAndBuildPlan(session, journal, { ...copy, file });
           });
     } finally {
       await run.removeMemberCopy(journal).catch(() => undefined);
@@ -148,7 +148,7 @@ export async function saveNewestMember(
   await updateJournals(session, pendingParticipants, ({ done }) => ({ plan, done: [...done, 'save'] }));
 }
 
-async function findNewestMember(
+async function findHostWithNewestData(
   session: Session,
   participants: readonly Participant[],
 ): Promise<Participant> {
@@ -173,7 +173,7 @@ async function findNewestMember(
 }
 
 /** Imports the copy as a snapshot. @returns the text of the recovery plan that restores it */
-async function storeMemberCopy(
+async function importMemberCopyAndBuildPlan(
   session: Session,
   { host, choices, members: newMembers }: Journal,
   { file, writtenAt, members }: MemberCopy,

@@ -5,7 +5,7 @@ import { findHighestRevision, readSummary, KlosetStoreError } from '@etcd-kloset
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   planRestore,
-  requireRetrieved,
+  requireRetrievedFromColdStorage,
   type RestorePlan,
   type RestoreRequest,
   type RevisionBumpChoices,
@@ -27,7 +27,7 @@ export interface OpenedPoint extends SelectedPoint {
 export async function openRestorePoint(session: Session, request: PointRequest): Promise<OpenedPoint> {
   const { reference = 'latest', cluster, revision, time } = request;
   try {
-    return await openPoint(session, { reference, cluster, revision, time });
+    return await selectAndOpenRestorePoint(session, { reference, cluster, revision, time });
   } catch (error) {
     // A mistyped cluster name has another error code, whose advice lists the existing names.
     if (!(error instanceof KlosetStoreError) || error.code !== 'snapshot.none') throw error;
@@ -39,8 +39,8 @@ export async function openRestorePoint(session: Session, request: PointRequest):
 }
 
 /** Opens the restore point of a plan that an earlier run or another host has made. */
-export function openPlannedPoint(session: Session, plan: RecoveryPlan): Promise<OpenedPoint> {
-  return openPoint(session, {
+export function openRestorePointOfPlan(session: Session, plan: RecoveryPlan): Promise<OpenedPoint> {
+  return selectAndOpenRestorePoint(session, {
     reference: plan.snapshot,
     cluster: plan.cluster,
     revision: plan.isEarlier ? plan.revision : undefined,
@@ -48,7 +48,10 @@ export function openPlannedPoint(session: Session, plan: RecoveryPlan): Promise<
   });
 }
 
-async function openPoint({ requireStore, signal }: Session, request: RestoreRequest): Promise<OpenedPoint> {
+async function selectAndOpenRestorePoint(
+  { requireStore, signal }: Session,
+  request: RestoreRequest,
+): Promise<OpenedPoint> {
   const point = await selectRestorePoint(requireStore(), request, signal);
   return { ...point, snapshot: await point.openState() };
 }
@@ -80,15 +83,15 @@ export async function openLastGoodSnapshot({
 }
 
 /** @throws RecoverError `recover.frozen`; what `planRestore` throws */
-export async function assessRestorePoint(
+export async function planRestoreForRecovery(
   session: Session,
   point: OpenedPoint,
   choices: RevisionBumpChoices,
 ): Promise<RestorePlan> {
   const { signal } = session;
   const { snapshot } = point;
-  const warnings = await requireRetrieved(snapshot, { attachments: true, signal }, () =>
-    frozenError(session, snapshot),
+  const warnings = await requireRetrievedFromColdStorage(snapshot, { attachments: true, signal }, () =>
+    snapshotInColdStorageError(session, snapshot),
   );
   const plan = await planRestore({ ...point, warnings: [...point.warnings, ...warnings] }, choices, signal);
   if (plan.bumpRevision > 0 || choices.isBumpFixed === true) return plan;
@@ -97,7 +100,7 @@ export async function assessRestorePoint(
   return { ...plan, highestRevision: Math.max(plan.highestRevision, storedRevision) };
 }
 
-function frozenError({ storeOptions }: Session, snapshot: OpenedSnapshot): RecoverError {
+function snapshotInColdStorageError({ storeOptions }: Session, snapshot: OpenedSnapshot): RecoverError {
   const { id, revision } = snapshot.summary;
   const source = { revision: snapshot.original && revision, ...storeOptions };
   return new RecoverError('recover.frozen', `snapshot ${id} must be retrieved from cold storage first`, {

@@ -7,20 +7,20 @@ import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { parsePeerAddress } from '../host/probe-peer-ports.ts';
 import { readPlan } from '../recovery-plan.ts';
 import { runOnAll } from '../run-on-all.ts';
-import { adviseOnRecoveryFailure } from './advise-on-failure.ts';
+import { registerRecoveryFailureAdvice } from './advise-on-failure.ts';
 import { AttachedFiles } from './attached-files.ts';
 import { chooseNewMembers } from './choose-members.ts';
 import { type Host, type Hosts, noMemberError } from './hosts.ts';
-import { describeNewCluster } from './other-host-instructions.ts';
+import { getNewClusterTitleAndMembers } from './other-host-instructions.ts';
 import { type Participant } from './participants.ts';
-import { planTools } from './provide-tools.ts';
+import { planRestoreToolInstallation } from './provide-tools.ts';
 import { type Recovery } from './recovery-phases.ts';
-import { assessRestorePoint, openPlannedPoint, openRestorePoint } from './restore-point.ts';
+import { planRestoreForRecovery, openRestorePointOfPlan, openRestorePoint } from './restore-point.ts';
 import { type Session } from './session.ts';
 import { planReplacedFiles } from './upgrade-rollback.ts';
 
 /** Returns the hosts that have the journal of this recovery. */
-export function listJournalHolders(hosts: readonly Host[], { id }: Journal): Participant[] {
+export function listHostsWithJournal(hosts: readonly Host[], { id }: Journal): Participant[] {
   return hosts.flatMap(({ name, run, journal }) =>
     journal?.id === id ? [{ name, run, journal, hasJournal: true }] : [],
   );
@@ -33,15 +33,15 @@ export function needsStoreToResume(
   interruptedJournal: Journal,
 ): boolean {
   const { store } = session.options;
-  if (needsSnapshot(hosts, interruptedJournal)) return true;
+  if (anyHostStillNeedsSnapshot(hosts, interruptedJournal)) return true;
   if (store === undefined) return false;
   return (
     hash('sha256', store) !== interruptedJournal.choices.storeAddressSha256 ||
-    !isPointAsRequested(session, interruptedJournal)
+    !isRestorePointRequestUnchanged(session, interruptedJournal)
   );
 }
 
-function needsSnapshot(hosts: readonly Host[], { id }: Journal): boolean {
+function anyHostStillNeedsSnapshot(hosts: readonly Host[], { id }: Journal): boolean {
   return hosts.some(({ journal }) => journal?.id !== id || !journal.done.includes('files'));
 }
 
@@ -50,16 +50,16 @@ function needsSnapshot(hosts: readonly Host[], { id }: Journal): boolean {
  *
  * @throws RecoverError `recover.under-way` if the command asks for another recovery, or a host is missing
  */
-export async function resumeRecovery(
+export async function rebuildInterruptedRecovery(
   session: Session,
   { hosts, unreachable }: Hosts,
   foundJournal: Journal,
 ): Promise<Recovery> {
-  const holders = listJournalHolders(hosts, foundJournal);
+  const hostsWithJournal = listHostsWithJournal(hosts, foundJournal);
   // With --from-member only some hosts may have received the plan.
-  const planText = holders.find(({ journal }) => journal.plan !== undefined)?.journal.plan;
+  const planText = hostsWithJournal.find(({ journal }) => journal.plan !== undefined)?.journal.plan;
   const sharedFields = {
-    ...(await readMemberLists(holders[0]!)),
+    ...(await readMemberListsIfMissing(hostsWithJournal[0]!)),
     ...(planText !== undefined && { plan: planText }),
   };
   const interruptedJournal = { ...foundJournal, ...sharedFields };
@@ -72,10 +72,10 @@ export async function resumeRecovery(
 
   const storeId = session.opened?.store.id ?? foundJournal.choices.store;
   const isOtherStore = storeId !== foundJournal.choices.store;
-  adviseOnRecoveryFailure(session, holders, isOtherStore);
+  registerRecoveryFailureAdvice(session, hostsWithJournal, isOtherStore);
   const difference = isOtherStore
     ? `uses the store ${foundJournal.choices.store}, not ${storeId}`
-    : await findDifference(session, interruptedJournal);
+    : await findOptionConflictWithJournal(session, interruptedJournal);
   if (difference !== undefined)
     throw cannotResumeError(
       `this command asks for a different recovery. The interrupted one ${difference}`,
@@ -88,35 +88,47 @@ export async function resumeRecovery(
     throw cannotResumeError(`${conflictingHost.name} has since undone it or begun another one`);
 
   const plan =
-    planText !== undefined && needsSnapshot(hosts, foundJournal)
+    planText !== undefined && anyHostStillNeedsSnapshot(hosts, foundJournal)
       ? parseJournalPlan(interruptedJournal)
       : undefined;
   const point =
     plan &&
-    (await assessRestorePoint(session, await openPlannedPoint(session, plan), {
+    (await planRestoreForRecovery(session, await openRestorePointOfPlan(session, plan), {
       seenRevision: 0,
       bumpRevision: plan.bumpRevision,
       isBumpFixed: true,
     }));
   const attachedFiles = new AttachedFiles(session, point?.snapshot);
-  const { members } = describeNewCluster(interruptedJournal);
+  const { members } = getNewClusterTitleAndMembers(interruptedJournal);
   const participants = await runOnAll(session, hosts, async (host): Promise<Participant> => {
-    const holder = holders.find(({ name }) => name === host.name);
+    const hostWithJournal = hostsWithJournal.find(({ name }) => name === host.name);
     const journal =
-      holder === undefined
-        ? await createLateJournal(host, interruptedJournal, attachedFiles)
-        : { ...holder.journal, ...sharedFields };
+      hostWithJournal === undefined
+        ? await createMissingHostJournal(host, interruptedJournal, attachedFiles)
+        : { ...hostWithJournal.journal, ...sharedFields };
     if (!members.has(journal.host.name))
       throw cannotResumeError(`${host.name} is not part of it`, `Remove ${host.name} from --ssh.`);
-    const participant = { name: host.name, run: host.run, journal, hasJournal: holder !== undefined };
+    const participant = {
+      name: host.name,
+      run: host.run,
+      journal,
+      hasJournal: hostWithJournal !== undefined,
+    };
     // `--etcdutl` may replace the recorded program, which could be the reason why the recovery failed.
-    if (holder !== undefined && (session.options.etcdutl === undefined || journal.done.includes('restore')))
+    if (
+      hostWithJournal !== undefined &&
+      (session.options.etcdutl === undefined || journal.done.includes('restore'))
+    )
       return participant;
     const version = point?.snapshot.summary.etcd.version ?? journal.host.version;
-    const [install] = await planTools(session, [{ ...participant, member: journal.host }], version);
+    const [install] = await planRestoreToolInstallation(
+      session,
+      [{ ...participant, member: journal.host }],
+      version,
+    );
     const installTools = async () => {
       const { restore, etcd } = await install!();
-      return { restore, etcd: holder?.journal.tools.etcd ?? etcd };
+      return { restore, etcd: hostWithJournal?.journal.tools.etcd ?? etcd };
     };
     return { ...participant, installTools };
   });
@@ -148,7 +160,7 @@ export async function resumeRecovery(
 }
 
 /** Builds a journal for a host that had not received one when the recovery was interrupted. */
-async function createLateJournal(
+async function createMissingHostJournal(
   host: Host,
   interruptedJournal: Journal,
   attachedFiles: AttachedFiles,
@@ -190,7 +202,7 @@ async function createLateJournal(
         : { host: host.member };
     return { ...sharedFields, ...hostFields };
   }
-  const peerUrls = describeNewCluster(interruptedJournal).members.get(host.hostname);
+  const peerUrls = getNewClusterTitleAndMembers(interruptedJournal).members.get(host.hostname);
   const { member, newHost } = await attachedFiles.planBlankHost(
     host,
     peerUrls === undefined ? [] : [parsePeerAddress(peerUrls)],
@@ -199,7 +211,7 @@ async function createLateJournal(
 }
 
 /** Returns the member lists that the journal of an earlier release lacks. */
-async function readMemberLists({ run, journal }: Participant): Promise<Partial<Journal>> {
+async function readMemberListsIfMissing({ run, journal }: Participant): Promise<Partial<Journal>> {
   if (journal.oldMembers !== undefined) return {};
   const oldMembers = await run.readOldMembers(journal);
   if (journal.plan !== undefined) return { oldMembers };
@@ -213,7 +225,10 @@ async function readMemberLists({ run, journal }: Participant): Promise<Partial<J
  * If the command's options conflict with the interrupted recovery, returns a phrase that says what that recovery does
  * instead. An omitted option is never a conflict.
  */
-async function findDifference(session: Session, journal: Journal): Promise<string | undefined> {
+async function findOptionConflictWithJournal(
+  session: Session,
+  journal: Journal,
+): Promise<string | undefined> {
   const { options } = session;
   const { choices, way: recoveryMethod } = journal;
   const plan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
@@ -222,7 +237,9 @@ async function findDifference(session: Session, journal: Journal): Promise<strin
   if (options.recoveryPlan !== undefined && (await readPlan(options.recoveryPlan)).token !== plan?.token)
     return `does not follow the plan in ${options.recoveryPlan}`;
   const isOtherSource =
-    options.fromMember === true ? recoveryMethod !== 'member' : !(await isSamePoint(session, journal));
+    options.fromMember === true
+      ? recoveryMethod !== 'member'
+      : !(await resolvesToJournalRestorePoint(session, journal));
   if (isOtherSource)
     return recoveryMethod === 'member'
       ? "restores a member's data"
@@ -241,7 +258,7 @@ async function findDifference(session: Session, journal: Journal): Promise<strin
 }
 
 /** Whether the command names no restore point, or names it in the words of the command that began the recovery. */
-function isPointAsRequested({ options }: Session, journal: Journal): boolean {
+function isRestorePointRequestUnchanged({ options }: Session, journal: Journal): boolean {
   const { reference, revision, timeText } = options;
   if ((reference ?? revision ?? timeText) === undefined) return true;
   const { request = { reference: 'latest', revision: journal.choices.revision, time: undefined } } =
@@ -257,8 +274,8 @@ function isPointAsRequested({ options }: Session, journal: Journal): boolean {
   );
 }
 
-async function isSamePoint(session: Session, journal: Journal): Promise<boolean> {
-  if (isPointAsRequested(session, journal)) return true;
+async function resolvesToJournalRestorePoint(session: Session, journal: Journal): Promise<boolean> {
+  if (isRestorePointRequestUnchanged(session, journal)) return true;
   if (journal.way === 'member' || session.opened === undefined) return false;
   const plan = parseJournalPlan(journal);
   try {

@@ -5,38 +5,38 @@ import { type Check, formatChecks } from '../check-result.ts';
 import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { getRecoveryFolderNames } from '../host/member-folders.ts';
 import { formatMemberName, computeQuorumSize } from '../host/members.ts';
-import { adviseOnRecoveryFailure } from './advise-on-failure.ts';
-import { listExcludedMembers, requireMembersStopped } from './choose-members.ts';
-import { suggestForSameHosts } from './commands.ts';
+import { registerRecoveryFailureAdvice } from './advise-on-failure.ts';
+import { listExcludedMembers, requireExcludedMembersStopped } from './choose-members.ts';
+import { suggestRecoverForSameHosts } from './commands.ts';
 import {
-  describeNewCluster,
+  getNewClusterTitleAndMembers,
   describeUnmanagedClients,
   listOtherHostNotes,
   listRejoinInstructions,
   listStepsForOtherHosts,
 } from './other-host-instructions.ts';
 import { updateJournals } from './participants.ts';
-import { confirmPlan, formatNumbered, formatPhases, type Phase, runPhases } from './phases.ts';
+import { confirmPlan, formatNumberedList, formatPhases, type Phase, runPhases } from './phases.ts';
 import { listRecoveryPhases, type Recovery } from './recovery-phases.ts';
 import { type Session } from './session.ts';
-import { chooseExitCode, verifyCluster } from './verify-cluster.ts';
+import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluster.ts';
 
 export async function runRecovery(session: Session, recovery: Recovery): Promise<0 | 1> {
   const { report, isLocal } = session;
   const { participants, unreachable } = recovery;
   const firstParticipant = participants[0]!;
-  const { members } = describeNewCluster(firstParticipant.journal);
+  const { members } = getNewClusterTitleAndMembers(firstParticipant.journal);
   const excludedMembers = listExcludedMembers(
     firstParticipant.journal.oldMembers ?? [],
     members,
     firstParticipant.journal.host,
   );
   let checks: Check[] = [];
-  const verify: Phase = {
+  const verifyPhase: Phase = {
     what: `${members.size > participants.length ? 'if this is the last host, ' : ''}wait until the cluster works and is backed up`,
     act: async () => {
       // Skip the checks while other hosts are not yet recovered, because the cluster cannot pass them.
-      if (listWaitingMembers(session, firstParticipant.journal).length > 0) return;
+      if (listMembersNotYetRecovered(session, firstParticipant.journal).length > 0) return;
       checks = await verifyCluster(session, {
         hosts: participants.map(({ name, run, journal }) => ({ name, probes: run, member: journal.host })),
         leftBehind: excludedMembers,
@@ -45,7 +45,7 @@ export async function runRecovery(session: Session, recovery: Recovery): Promise
       });
     },
   };
-  const phases = [...listRecoveryPhases(session, recovery), verify];
+  const phases = [...listRecoveryPhases(session, recovery), verifyPhase];
   recovery.point?.notes.forEach(report.note);
   recovery.warnings.forEach(report.warn);
   const text = [
@@ -53,13 +53,13 @@ export async function runRecovery(session: Session, recovery: Recovery): Promise
     formatPhases(session, phases),
   ].join('\n');
   await confirmPlan(session, text, {
-    ...describeRecovery(recovery, excludedMembers),
+    ...buildRecoveryJsonSummary(recovery, excludedMembers),
     steps: phases.map(({ what }) => what),
   });
   // The confirmation may have taken a long time, during which an excluded member could have started.
   if (!firstParticipant.journal.done.includes('start'))
-    await requireMembersStopped(firstParticipant, excludedMembers, unreachable);
-  adviseOnRecoveryFailure(session, participants);
+    await requireExcludedMembersStopped(firstParticipant, excludedMembers, unreachable);
+  registerRecoveryFailureAdvice(session, participants);
   await runPhases(session, phases);
   const planFile = isLocal ? await firstParticipant.run.writePlanFile(firstParticipant.journal) : undefined;
   // The journals are closed only after the checks. If the checks are interrupted, the same command then resumes them
@@ -85,7 +85,7 @@ export async function runRecovery(session: Session, recovery: Recovery): Promise
   // --json: after a recovery (member, serving, dataDir, oldData and recoveryPlan only without --ssh)
   report.answer(
     {
-      ...describeRecovery(recovery, excludedMembers),
+      ...buildRecoveryJsonSummary(recovery, excludedMembers),
       ...cluster,
       ...(isLocal && hostFields),
       checks,
@@ -97,17 +97,17 @@ export async function runRecovery(session: Session, recovery: Recovery): Promise
           ? `recovered ${journal.host.name} from snapshot ${snapshot}${formatServingStatus(journal, members.size)}`
           : `recovered ${formatNameList(participants.map(({ name }) => name))} from snapshot ${snapshot}`,
         ...(checks.length === 0 ? [] : [formatChecks(checks)]),
-        formatNumbered('Next:', followUpSteps),
+        formatNumberedList('Next:', followUpSteps),
       ].join('\n\n'),
   );
-  return chooseExitCode(session, checks);
+  return reportFailedChecksAndGetExitCode(session, checks);
 }
 
 /** Without SSH, returns the members on whose hosts the operator still has to run `recover`. */
-function listWaitingMembers({ isLocal }: Session, journal: Journal): string[] {
+function listMembersNotYetRecovered({ isLocal }: Session, journal: Journal): string[] {
   const { host, before = [] } = journal;
   return isLocal
-    ? [...describeNewCluster(journal).members.keys()].filter(
+    ? [...getNewClusterTitleAndMembers(journal).members.keys()].filter(
         (name) => name !== host.name && !before.includes(name),
       )
     : [];
@@ -117,7 +117,7 @@ function getOldDataFolder({ host, id }: Journal): string {
   return `${host.dataDir}/${getRecoveryFolderNames(id).before}`;
 }
 
-function describeRecovery(
+function buildRecoveryJsonSummary(
   { participants, unreachable, isResumed, point, warnings }: Recovery,
   excluded: readonly KnownMember[],
 ) {
@@ -151,7 +151,7 @@ async function formatPlan(
 ): Promise<string[]> {
   const { participants, attached: attachedFiles, isResumed, lastMembers } = recovery;
   const { journal } = participants[0]!;
-  const cluster = describeNewCluster(journal);
+  const cluster = getNewClusterTitleAndMembers(journal);
   const plan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
   const lines = [
     ...(isResumed
@@ -198,7 +198,7 @@ function listNextSteps(
 ): string[] {
   const { name, journal } = recovery.participants[0]!;
   const { host, alarms = [], isServing } = journal;
-  const waitingMembers = listWaitingMembers(session, journal);
+  const waitingMembers = listMembersNotYetRecovered(session, journal);
   const hasReplacedHosts =
     excluded.length > 0 &&
     recovery.participants.some((participant) => participant.journal.newHost !== undefined);
@@ -212,7 +212,9 @@ function listNextSteps(
           `Review the restored alarms (${alarms.join(', ')}) with \`etcdctl alarm list\`, then run \`etcdctl alarm disarm\`. Add --user root if authentication is enabled.`,
         ]),
     ...(waitingMembers.length > 0
-      ? [`When all hosts are recovered, check the cluster: ${suggestForSameHosts(session, { check: true })}`]
+      ? [
+          `When all hosts are recovered, check the cluster: ${suggestRecoverForSameHosts(session, { check: true })}`,
+        ]
       : []),
     ...(hasReplacedHosts
       ? [
@@ -223,14 +225,14 @@ function listNextSteps(
       ? []
       : listRejoinInstructions(host, excluded, session.isLocal ? host.name : name)),
     ...(journal.nextSteps ?? []),
-    `To undo the recovery: ${suggestForSameHosts(session, { undo: true })}`,
+    `To undo the recovery: ${suggestRecoverForSameHosts(session, { undo: true })}`,
     `When the cluster has worked for some days, delete the old data in ${getOldDataFolder(journal)}${session.isLocal ? '' : ' on each host'}.`,
   ];
 }
 
-function formatServingStatus({ isServing }: Journal, members: number): string {
+function formatServingStatus({ isServing }: Journal, memberCount: number): string {
   if (isServing === undefined) return '';
   return isServing
     ? '; etcd is serving'
-    : `; etcd will serve once ${computeQuorumSize(members)} of the ${members} members are recovered`;
+    : `; etcd will serve once ${computeQuorumSize(memberCount)} of the ${memberCount} members are recovered`;
 }

@@ -16,11 +16,11 @@ import { type Journal } from '../host/journal.ts';
 import { getRecoveryFolderNames } from '../host/member-folders.ts';
 import { type UndoStep } from '../host/steps.ts';
 import { receiveFile, sendFile } from '../ssh/transfer.ts';
-import { adviseOnUndoFailure } from './advise-on-failure.ts';
-import { type Host, type Hosts, requireConsentToExclude } from './hosts.ts';
-import { describeNewCluster } from './other-host-instructions.ts';
+import { registerUndoFailureAdvice } from './advise-on-failure.ts';
+import { type Host, type Hosts, requireConsentToExcludeHosts } from './hosts.ts';
+import { getNewClusterTitleAndMembers } from './other-host-instructions.ts';
 import {
-  onAllHosts,
+  formatAllHostsSuffix,
   type Participant,
   type RunStep,
   runStepOnAll,
@@ -28,10 +28,10 @@ import {
   updateJournals,
 } from './participants.ts';
 import { confirmPlan, formatPhases, type Phase, runPhases } from './phases.ts';
-import { decideUndo, listUndoWarnings, type Undo } from './plan-undo.ts';
-import { restoreOnHosts } from './restore-on-hosts.ts';
+import { planUndo, listUndoWarnings, type Undo } from './plan-undo.ts';
+import { restoreDatabaseFileOnHosts } from './restore-on-hosts.ts';
 import { type Session } from './session.ts';
-import { chooseExitCode, verifyCluster } from './verify-cluster.ts';
+import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluster.ts';
 
 const REMOVE_FILES = 'remove the attached files that the recovery restored, unless they have changed';
 
@@ -40,18 +40,18 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
   const [lastJournal] = hosts
     .flatMap(({ journal }) => (journal === undefined || journal.state === 'undone' ? [] : [journal]))
     .sort((a, b) => (a.startedAt < b.startedAt ? 1 : -1));
-  if (lastJournal === undefined) return removeFilesWithoutJournal(session, hosts);
+  if (lastJournal === undefined) return undoFilesOnlyRecovery(session, hosts);
   const participants = hosts.flatMap(({ name, run, journal }): Participant[] =>
     journal !== undefined && belongsToRecovery(journal, lastJournal)
       ? [{ name, run, journal, hasJournal: true }]
       : [],
   );
-  const undo = await decideUndo(session, participants);
+  const undo = await planUndo(session, participants);
   listUndoWarnings(participants, undo).forEach(report.warn);
 
   const names = participants.map(({ name }) => name);
   // Without SSH, the other hosts are undone by their own commands.
-  const absentMembers = isLocal ? [] : listAbsentMembers(hosts, participants, lastJournal);
+  const absentMembers = isLocal ? [] : listMembersLeftOutOfUndo(hosts, participants, lastJournal);
   const phases = await listUndoPhases(session, participants, undo);
   const text = [
     `This undoes the recovery of ${lastJournal.startedAt} on ${formatNameList(names)}: ${describeDiscardedWrites(undo.discardedRevisions)}.`,
@@ -68,16 +68,16 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
         ]),
     formatPhases(session, phases),
   ];
-  requireConsentToExclude(session, absentMembers);
+  requireConsentToExcludeHosts(session, absentMembers);
   const document = { undone: lastJournal.id, hosts: names, unreachable };
   await confirmPlan(session, text.join('\n'), { ...document, steps: phases.map(({ what }) => what) });
-  adviseOnUndoFailure(session, participants);
+  registerUndoFailureAdvice(session, participants);
   await runPhases(session, phases);
 
   // Without a bump the hosts return to their old state, which is probably broken, so the checks run only on request.
   const isBumped = undo.undoPlan !== undefined;
-  const isChecked = (isBumped && !isLocal) || options.requireChecks === true;
-  const checks = isChecked
+  const shouldRunChecks = (isBumped && !isLocal) || options.requireChecks === true;
+  const checks = shouldRunChecks
     ? await verifyCluster(session, {
         hosts: participants.map(({ name, run, journal }) => ({ name, probes: run, member: journal.host })),
         leftBehind: [],
@@ -88,7 +88,7 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
     : [];
   await updateJournals(session, participants, () => ({ state: 'undone' }));
   const warnings = listUndoWarnings(participants, undo);
-  const restoredData = await findRestoredData(participants[0]!);
+  const restoredData = await findRestoredDataFolder(participants[0]!);
   const { name: member, dataDir } = participants[0]!.journal.host;
   const hostFields = { member, dataDir, restoredData: restoredData ?? null };
   // --json: with --undo (member, dataDir and restoredData only without --ssh)
@@ -106,11 +106,11 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
         ...(restoredData === undefined
           ? []
           : [formatFields([['restored data', `${restoredData} (delete it when you no longer need it)`]])]),
-        ...(isChecked ? ['', formatChecks(checks)] : []),
+        ...(shouldRunChecks ? ['', formatChecks(checks)] : []),
         ...warnings.map((warning) => `\nImportant: ${warning}.`),
       ].join('\n'),
   );
-  return chooseExitCode(session, checks);
+  return reportFailedChecksAndGetExitCode(session, checks);
 }
 
 async function listUndoPhases(
@@ -120,21 +120,22 @@ async function listUndoPhases(
 ): Promise<Phase[]> {
   const firstParticipant = participants[0]!;
   const { host, id, choices } = firstParticipant.journal;
-  const hostsSuffix = onAllHosts(session);
-  const toStep =
+  const hostsSuffix = formatAllHostsSuffix(session);
+  const createStepRunner =
     (step: UndoStep): RunStep =>
     ({ run, journal }) =>
       run.runUndoStep({ journal, step });
-  const runStep = (step: UndoStep): Promise<unknown> => runStepOnAll(session, participants, toStep(step));
+  const runStep = (step: UndoStep): Promise<unknown> =>
+    runStepOnAll(session, participants, createStepRunner(step));
   const revision = (undo.undoPlan?.revision ?? 0) + (undo.undoPlan?.bumpRevision ?? 0);
   const restoredFiles = await Promise.all(
     participants.map(({ run, journal }) => run.listRestoredFiles(journal.id)),
   );
-  const copy: Phase = {
+  const copyOldDataPhase: Phase = {
     what: `restore a copy of the old data of ${undo.source?.name}${hostsSuffix}, at revision ${formatCount(revision)}`,
-    act: () => copyPreRecoveryData(session, participants, undo),
+    act: () => tryRestoreOldDataWithBump(session, participants, undo),
   };
-  const stop: Phase = {
+  const stopPhase: Phase = {
     what: `stop etcd and the control plane${hostsSuffix}`,
     act: async () => {
       const { undoPlan, servedRevision } = undo;
@@ -151,8 +152,8 @@ async function listUndoPhases(
     },
   };
   return [
-    ...(undo.source === undefined ? [] : [copy]),
-    stop,
+    ...(undo.source === undefined ? [] : [copyOldDataPhase]),
+    stopPhase,
     {
       what: `move the recovered data to ${host.dataDir}/${getRecoveryFolderNames(id).undone}; nothing is deleted`,
       act: () => runStep('aside'),
@@ -165,7 +166,7 @@ async function listUndoPhases(
     {
       what: `start etcd and the control plane${hostsSuffix}`,
       act: async () => {
-        await startEtcdInTurn(session, participants, toStep('start'));
+        await startEtcdInTurn(session, participants, createStepRunner('start'));
         if (undo.undoPlan !== undefined) await firstParticipant.run.deleteStaleLeases({ host, revision });
       },
     },
@@ -173,7 +174,7 @@ async function listUndoPhases(
 }
 
 /** Restores one host's old data, with a bump, on every host. An undo must always be possible, so it continues without the bump if that fails. */
-async function copyPreRecoveryData(
+async function tryRestoreOldDataWithBump(
   session: Session,
   participants: readonly Participant[],
   undo: Undo,
@@ -181,10 +182,16 @@ async function copyPreRecoveryData(
   const { run, journal } = undo.source!;
   try {
     const { file } = await run.copyMember({ journal, data: 'old' });
-    await restoreOnHosts(session, participants, 'bumped', undo.undoPlan!, async (destinations) => {
-      await sendFile(receiveFile(run, file), destinations);
-      await run.removeMemberCopy(journal);
-    });
+    await restoreDatabaseFileOnHosts(
+      session,
+      participants,
+      'bumped',
+      undo.undoPlan!,
+      async (destinations) => {
+        await sendFile(receiveFile(run, file), destinations);
+        await run.removeMemberCopy(journal);
+      },
+    );
   } catch (error) {
     session.signal.throwIfAborted();
     if (isKlosetError(error) && error.code === 'recover.connection-lost') throw error;
@@ -203,16 +210,18 @@ function belongsToRecovery(journal: Journal, last: Journal): boolean {
 }
 
 /** Returns the members that may have the recovered data, but are not undone. */
-function listAbsentMembers(
+function listMembersLeftOutOfUndo(
   hosts: readonly Host[],
   participants: readonly Participant[],
   last: Journal,
 ): string[] {
   // Before anything is stopped, a host without the journal has not been touched.
-  const affectedMembers = participants.some(({ journal }) => journal.done.includes('stop'))
+  const coveredMemberNames = participants.some(({ journal }) => journal.done.includes('stop'))
     ? participants.map(({ journal }) => journal.host.name)
     : hosts.flatMap(({ member }) => member?.name ?? []);
-  return [...describeNewCluster(last).members.keys()].filter((name) => !affectedMembers.includes(name));
+  return [...getNewClusterTitleAndMembers(last).members.keys()].filter(
+    (name) => !coveredMemberNames.includes(name),
+  );
 }
 
 function describeDiscardedWrites(revisions: number | undefined): string {
@@ -223,7 +232,10 @@ function describeDiscardedWrites(revisions: number | undefined): string {
 }
 
 /** Returns the folder with the restored data, which the undo moved aside or the recovery never moved into place. */
-async function findRestoredData({ run, journal: { host, id } }: Participant): Promise<string | undefined> {
+async function findRestoredDataFolder({
+  run,
+  journal: { host, id },
+}: Participant): Promise<string | undefined> {
   const { undone, ready } = getRecoveryFolderNames(id);
   for (const name of [undone, ready])
     if (await run.hasFile(`${host.dataDir}/${name}`)) return `${host.dataDir}/${name}`;
@@ -234,7 +246,7 @@ async function findRestoredData({ run, journal: { host, id } }: Participant): Pr
  * Undoes a recovery that restored only attached files and wrote no journal. That happens if it was cancelled on a
  * replacement host, or if the distribution's own command restored etcd.
  */
-async function removeFilesWithoutJournal(session: Session, hosts: readonly Host[]): Promise<0> {
+async function undoFilesOnlyRecovery(session: Session, hosts: readonly Host[]): Promise<0> {
   const files = await Promise.all(hosts.map(({ run }) => run.listRestoredFiles(undefined)));
   if (files.flat().length === 0)
     throw new RecoverError(

@@ -50,18 +50,23 @@ export async function compareKubernetesVersions(
   rollbackCommand: string,
 ): Promise<VersionFindings> {
   const isRollback = session.options.restoreManifests === true;
-  const isKnown = hosts.some(
+  const isAnyHostVersionKnown = hosts.some(
     ({ kubernetes }) => (kubernetes.controlPlaneVersion ?? kubernetes.kubeletVersion) !== undefined,
   );
-  if (!isKnown && !isRollback) return NO_FINDINGS;
-  const listDiffering = (version: string | undefined): MemberHost[] =>
+  if (!isAnyHostVersionKnown && !isRollback) return NO_FINDINGS;
+  const listHostsWithOtherVersion = (version: string | undefined): MemberHost[] =>
     hosts.filter(({ kubernetes }) => ![undefined, version].includes(kubernetes.controlPlaneVersion));
-  const dataVersion = await readVersionInData(snapshot, session.signal);
-  const needsFiles = isRollback || dataVersion === undefined || listDiffering(dataVersion).length > 0;
-  const set = needsFiles ? await attachedFiles.readHostFiles('earlier') : undefined;
-  const filesVersion = findControlPlaneVersion(selectFiles(set?.files ?? []).map(({ bytes }) => bytes));
-  const version = dataVersion ?? filesVersion;
-  const obstacle = findObstacle(hosts, set, version, filesVersion);
+  const versionInSnapshotData = await readVersionFromApiServerPods(snapshot, session.signal);
+  const needsFiles =
+    isRollback ||
+    versionInSnapshotData === undefined ||
+    listHostsWithOtherVersion(versionInSnapshotData).length > 0;
+  const hostFileSet = needsFiles ? await attachedFiles.readHostFiles('earlier') : undefined;
+  const versionInManifests = findControlPlaneVersion(
+    selectManifestsAndKubeletConfig(hostFileSet?.files ?? []).map(({ bytes }) => bytes),
+  );
+  const version = versionInSnapshotData ?? versionInManifests;
+  const obstacle = findManifestRestoreBlocker(hosts, hostFileSet, version, versionInManifests);
   if (isRollback && obstacle !== undefined) {
     throw new RecoverError('recover.no-manifests', `cannot restore the manifests: ${obstacle}`, {
       advice:
@@ -69,9 +74,9 @@ export async function compareKubernetesVersions(
     });
   }
   if (version === undefined) return NO_FINDINGS;
-  const differingHosts = listDiffering(version);
+  const differingHosts = listHostsWithOtherVersion(version);
   const difference = `the restore point is from Kubernetes ${version}, but ${describeVersions(differingHosts, 'controlPlaneVersion')}`;
-  const kubeletSteps = listKubeletSteps(hosts, version);
+  const kubeletSteps = listKubeletDowngradeSteps(hosts, version);
   if (!isRollback) {
     if (differingHosts.length === 0) return { warnings: [], lines: kubeletSteps, next: kubeletSteps };
     const remedy =
@@ -96,8 +101,8 @@ export async function compareKubernetesVersions(
         : [
             `This rolls the control plane back: ${difference}. The hosts must have or be able to pull the images of ${version}.`,
           ]),
-      `The hosts get these files of snapshot ${set!.summary.id}, which came from ${set!.origin!.name}: ${selectFiles(
-        set!.files,
+      `The hosts get these files of snapshot ${hostFileSet!.summary.id}, which came from ${hostFileSet!.origin!.name}: ${selectManifestsAndKubeletConfig(
+        hostFileSet!.files,
       )
         .map(({ name }) => `/${name}`)
         .join(', ')}`,
@@ -118,7 +123,9 @@ export async function planReplacedFiles(
 ): Promise<Pick<Journal, 'host' | 'replacedFiles'>> {
   const folder = member.manifestFolder ?? path.posix.dirname(member.manifests.at(-1)!);
   const manifests = [...member.manifests];
-  const replacedFiles = selectFiles((await attachedFiles.readHostFiles('earlier'))!.files).map(({ name }) => {
+  const replacedFiles = selectManifestsAndKubeletConfig(
+    (await attachedFiles.readHostFiles('earlier'))!.files,
+  ).map(({ name }) => {
     if (name === KUBELET_CONFIG) return `/${name}`;
     const fileName = path.posix.basename(name);
     const manifest = manifests.find((manifest) => path.posix.basename(manifest) === fileName);
@@ -130,42 +137,45 @@ export async function planReplacedFiles(
 }
 
 /** Returns the content of a journal's `replacedFiles`, adapted to the name and address of its host. */
-export async function readReplacements(
+export async function readReplacementFileContents(
   { host, replacedFiles }: Journal,
   attachedFiles: AttachedFiles,
 ): Promise<Uint8Array[]> {
   if (replacedFiles === undefined) return [];
   const { files, origin } = (await attachedFiles.readHostFiles('earlier'))!;
   const identity = { name: host.name, address: parsePeerAddress(host.peerUrls) };
-  const adaptedFiles = adaptFilesToNewHost(selectFiles(files), origin!, identity).files;
+  const adaptedFiles = adaptFilesToNewHost(selectManifestsAndKubeletConfig(files), origin!, identity).files;
   return replacedFiles.map(
     (file) => adaptedFiles.find(({ name }) => path.posix.basename(name) === path.posix.basename(file))!.bytes,
   );
 }
 
-function selectFiles(files: readonly AttachedFile[]): AttachedFile[] {
+function selectManifestsAndKubeletConfig(files: readonly AttachedFile[]): AttachedFile[] {
   return files.filter(({ name }) => MANIFEST.test(name) || name === KUBELET_CONFIG);
 }
 
 /** Returns why the backup's manifests cannot be restored, if they cannot. */
-function findObstacle(
+function findManifestRestoreBlocker(
   hosts: readonly MemberHost[],
-  set: HostFileSet | undefined,
+  hostFileSet: HostFileSet | undefined,
   version: string | undefined,
-  filesVersion: string | undefined,
+  versionInManifests: string | undefined,
 ): string | undefined {
   const nonKubeadmHost = hosts.find(({ member }) => member.kind !== 'kubeadm');
   if (nonKubeadmHost !== undefined)
     return `${nonKubeadmHost.name} does not run etcd as a static pod of kubeadm`;
-  if (set?.origin === undefined || filesVersion === undefined)
+  if (hostFileSet?.origin === undefined || versionInManifests === undefined)
     return 'no snapshot up to the restore point has the manifests of a kubeadm host attached';
-  return filesVersion === version
+  return versionInManifests === version
     ? undefined
-    : `the restore point is from Kubernetes ${version!}, and the manifests of snapshot ${set.summary.id} are from ${filesVersion}`;
+    : `the restore point is from Kubernetes ${version!}, and the manifests of snapshot ${hostFileSet.summary.id} are from ${versionInManifests}`;
 }
 
 /** The mirror pods show the version at the restore point itself, which may be later than the snapshot's attached files. */
-async function readVersionInData(snapshot: OpenedSnapshot, signal: AbortSignal): Promise<string | undefined> {
+async function readVersionFromApiServerPods(
+  snapshot: OpenedSnapshot,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   try {
     const view = await viewSnapshot(snapshot, { signal });
     try {
@@ -201,7 +211,7 @@ function describeVersions(
   return sentences.join(', and ');
 }
 
-function listKubeletSteps(hosts: readonly MemberHost[], version: string): string[] {
+function listKubeletDowngradeSteps(hosts: readonly MemberHost[], version: string): string[] {
   const toMinor = (text: string): string => text.replace(/\.\d+$/, '');
   const newerHosts = hosts.filter(
     ({ kubernetes: { kubeletVersion } }) =>

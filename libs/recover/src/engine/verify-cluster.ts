@@ -1,8 +1,8 @@
 import { describeError, formatNameList, isKlosetError } from '@etcd-kloset/errors';
 import { type Cluster, selectClusters } from '@etcd-kloset/kloset';
 import { type Check, hasFailed } from '../check-result.ts';
-import { type CheckRequest, runChecks } from '../checks/run-checks.ts';
-import { suggestForSameHosts } from './commands.ts';
+import { type CheckRequest, pollChecksUntilPassOrTimeout } from '../checks/run-checks.ts';
+import { suggestRecoverForSameHosts } from './commands.ts';
 import { type Session, withOpenStore } from './session.ts';
 
 interface VerifyRequest extends Omit<CheckRequest, 'cluster' | 'timeoutMs'> {
@@ -17,7 +17,7 @@ export async function verifyCluster(
 ): Promise<Check[]> {
   const { options, report } = session;
   const runClusterChecks = (cluster: Cluster | undefined): Promise<Check[]> =>
-    runChecks({ ...request, cluster, timeoutMs: options.checkTimeout }, session);
+    pollChecksUntilPassOrTimeout({ ...request, cluster, timeoutMs: options.checkTimeout }, session);
   if (options.store === undefined) return runClusterChecks(undefined);
   const progress = { hasBegun: false };
   try {
@@ -35,7 +35,7 @@ export async function verifyCluster(
 }
 
 /** A failed check gives exit code 1 with `--ssh`, `--check` or `--require-checks`. Other calls exit with 0, as existing scripts expect. */
-export function chooseExitCode(session: Session, checks: readonly Check[]): 0 | 1 {
+export function reportFailedChecksAndGetExitCode(session: Session, checks: readonly Check[]): 0 | 1 {
   const { options, report, isLocal } = session;
   const failedChecks = checks.filter(hasFailed).map(({ name }) => name);
   if (failedChecks.length === 0) return 0;
@@ -43,7 +43,7 @@ export function chooseExitCode(session: Session, checks: readonly Check[]): 0 | 
     ? 'the cluster is not confirmed to be up'
     : 'the cluster is up';
   report.warn(
-    `${state}, and these checks failed: ${formatNameList(failedChecks)}. After the remedy, repeat them: ${suggestForSameHosts(session, { check: true })}`,
+    `${state}, and these checks failed: ${formatNameList(failedChecks)}. After the remedy, repeat them: ${suggestRecoverForSameHosts(session, { check: true })}`,
   );
   return (options.requireChecks ?? (!isLocal || options.check === true)) ? 1 : 0;
 }

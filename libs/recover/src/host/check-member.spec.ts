@@ -4,7 +4,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { type Alarm, EtcdError } from '@etcd-kloset/etcd';
 import { type HostContext } from '../host-context.ts';
 import { serializePlan } from '../recovery-plan.ts';
-import { checkMember } from './check-member.ts';
+import { checkMemberRecoveredHostByHost } from './check-member.ts';
 import { disarmRestoredAlarms } from './disarm-restored-alarms.ts';
 import { type Journal } from './journal.ts';
 
@@ -45,7 +45,9 @@ it('the check of a recovered member warns instead of failing when etcd runs but 
   } as unknown as HostContext;
   const plan = serializePlan({ ...PLAN, members: new Map([['a', [`http://127.0.0.1:${port}`]]]) });
   const host = { name: 'a', clientUrls: [`https://127.0.0.1:${port}`], tls: undefined };
-  expect(await checkMember(context, { host, plan } as unknown as Journal)).toEqual({ before: [] });
+  expect(await checkMemberRecoveredHostByHost(context, { host, plan } as unknown as Journal)).toEqual({
+    before: [],
+  });
   expect(warnings.join()).toMatch(/it refused the connection.*without TLS/s);
 });
 
@@ -65,7 +67,7 @@ it('the check of a recovered member does not wait for a quorum while the other m
     const members = new Map(peers.map((peer, at) => ['abc'[at]!, [urlOf(peer)]]));
     const host = { name: 'a', clientUrls: [], tls: undefined };
     const journal = { host, plan: serializePlan({ ...PLAN, members }) } as unknown as Journal;
-    expect(await checkMember(context, journal)).toEqual({ before: [], isServing: false });
+    expect(await checkMemberRecoveredHostByHost(context, journal)).toEqual({ before: [], isServing: false });
     expect(notes.join()).toContain('2 of the 3 members are recovered. Recover b and c next.');
   } finally {
     for (const peer of peers) peer.close();

@@ -5,7 +5,7 @@ import { type HostContext } from '../host-context.ts';
 import { disarmRestoredAlarms } from './disarm-restored-alarms.ts';
 import { type Journal, parseJournalPlan } from './journal.ts';
 import { isSameMember, computeQuorumSize } from './members.ts';
-import { fetchPeerCluster, isListening, resolveTlsPaths } from './probe-peer-ports.ts';
+import { fetchClusterInfoFromPeerPort, isPeerPortListening, resolveTlsPaths } from './probe-peer-ports.ts';
 
 /**
  * How long etcd may take to start. The kubelet may need a second attempt, and etcd reads its whole database
@@ -19,7 +19,7 @@ const POLL_MS = 250;
 type Expected = NonNullable<Journal['expected']>;
 
 /** Errors which mean that etcd runs but rejects this client. Retrying does not help. */
-const REFUSALS = new Set<string>([
+const CLIENT_REJECTED_CODES = new Set<string>([
   'etcd.tls',
   'etcd.auth',
   'etcd.permission-denied',
@@ -33,13 +33,16 @@ const REFUSALS = new Set<string>([
  *
  * @throws RecoverError `recover.not-serving`, `recover.not-equal`
  */
-export async function checkMember(context: HostContext, journal: Journal): Promise<Partial<Journal>> {
+export async function checkMemberRecoveredHostByHost(
+  context: HostContext,
+  journal: Journal,
+): Promise<Partial<Journal>> {
   const { report, signal } = context;
   const { host } = journal;
   const { members, madeOn } = parseJournalPlan(journal);
   const quorum = computeQuorumSize(members.size);
   report.waitingFor('etcd is starting');
-  await pollUntil(() => isListening(members.get(host.name)!), {
+  await pollUntil(() => isPeerPortListening(members.get(host.name)!), {
     intervalMs: POLL_MS,
     timeoutMs: START_MS,
     onTimeout: () => Promise.reject(notServingError(`etcd did not start on ${host.name}`)),
@@ -57,7 +60,7 @@ export async function checkMember(context: HostContext, journal: Journal): Promi
     );
     return { before: [], isServing: false };
   }
-  const client = await connectToMember(context, journal, {
+  const client = await connectToMemberOrReturnError(context, journal, {
     retryTimeoutMs: otherMembers.length === 0 ? START_MS : ELECTION_MS,
     others: true,
   });
@@ -77,17 +80,20 @@ export async function checkMember(context: HostContext, journal: Journal): Promi
 }
 
 /**
- * Like {@link checkMember}, for members that were all started together. Each is compared with the snapshot on
+ * Like {@link checkMemberRecoveredHostByHost}, for members that were all started together. Each is compared with the snapshot on
  * its own host.
  *
  * @throws RecoverError `recover.not-serving`, `recover.not-equal`
  */
-export async function checkRestoredMember(context: HostContext, journal: Journal): Promise<Partial<Journal>> {
+export async function checkMemberStartedWithOthers(
+  context: HostContext,
+  journal: Journal,
+): Promise<Partial<Journal>> {
   const { host, expected, alarms = [] } = journal;
   const names = [...parseJournalPlan(journal).members.keys()];
   // The order is recorded for a later host-by-host undo, which goes through the members in reverse.
   const precedingNames = names.slice(0, names.indexOf(host.name));
-  const client = await connectToMember(context, journal, { retryTimeoutMs: START_MS });
+  const client = await connectToMemberOrReturnError(context, journal, { retryTimeoutMs: START_MS });
   if (client instanceof EtcdError) {
     if (!isConnectionSettingsError(client)) throw notServingError(`etcd is not serving: ${client.message}`);
     context.report.warn(`etcd runs, but refused the comparison with the snapshot: ${client.message}`);
@@ -98,7 +104,7 @@ export async function checkRestoredMember(context: HostContext, journal: Journal
     const ownMember = listedMembers.find((member) => isSameMember(member, host));
     if (ownMember === undefined)
       throw notServingError(`the etcd at ${host.clientUrls.join(', ')} is not the restored member`);
-    if (expected !== undefined) await compareWithSnapshot(client, ownMember, expected, context);
+    if (expected !== undefined) await verifyHashMatchesSnapshot(client, ownMember, expected, context);
     return {
       before: precedingNames,
       isServing: true,
@@ -118,12 +124,15 @@ async function findRecoveredMembers(
   otherMembers: readonly (readonly [name: string, peerUrls: readonly string[]])[],
 ): Promise<{ readonly recovered: readonly string[]; readonly unknown: readonly string[] }> {
   const tls = resolveTlsPaths(files, host.tls);
-  const ownCluster = await fetchPeerCluster(parseJournalPlan({ plan }).members.get(host.name)!, tls);
+  const ownCluster = await fetchClusterInfoFromPeerPort(
+    parseJournalPlan({ plan }).members.get(host.name)!,
+    tls,
+  );
   const answers = await Promise.all(
     otherMembers.map(async ([name, urls]) => {
-      const peerCluster = await fetchPeerCluster(urls, tls);
+      const peerCluster = await fetchClusterInfoFromPeerPort(urls, tls);
       if (ownCluster === undefined || peerCluster === undefined)
-        return { name, is: (await isListening(urls)) ? 'unknown' : 'off' };
+        return { name, is: (await isPeerPortListening(urls)) ? 'unknown' : 'off' };
       return { name, is: peerCluster.clusterId === ownCluster.clusterId ? 'recovered' : 'old' };
     }),
   );
@@ -141,13 +150,13 @@ async function verifyServingMember(
     const listedMembers = await client.members();
     const ownMember = listedMembers.find(({ name }) => name === host.name);
     if (expected !== undefined && ownMember !== undefined)
-      await compareWithSnapshot(client, ownMember, expected, context);
+      await verifyHashMatchesSnapshot(client, ownMember, expected, context);
     // A member has client URLs only once it has started.
     const startedMembers = listedMembers.filter(
       ({ name, clientUrls }) => name !== host.name && clientUrls.length > 0,
     );
     if (ownMember !== undefined && startedMembers.length > 0)
-      await compareWithOtherMembers(client, ownMember, startedMembers, context);
+      await verifyHashMatchesOtherMembers(client, ownMember, startedMembers, context);
     const remainingAlarms = await disarmRestoredAlarms(client, listedMembers, alarms, context.report);
     return { before: startedMembers.map(({ name }) => name), isServing: true, alarms: remainingAlarms };
   } finally {
@@ -167,7 +176,7 @@ function notServingError(message: string): RecoverError {
  *
  * @param options.others whether the client may also connect to the other members
  */
-export async function connectToMember(
+export async function connectToMemberOrReturnError(
   { files, report, signal }: HostContext,
   { host }: Pick<Journal, 'host'>,
   { retryTimeoutMs, others = false }: { readonly retryTimeoutMs: number; readonly others?: boolean },
@@ -196,29 +205,30 @@ export async function connectToMember(
 export function isConnectionSettingsError({ code, context, failures }: EtcdError): boolean {
   // A failed handshake is not a refusal: a member that is starting or stopping drops connections.
   return (
-    (REFUSALS.has(code) && context['reason'] !== 'handshake') || failures.some(isConnectionSettingsError)
+    (CLIENT_REJECTED_CODES.has(code) && context['reason'] !== 'handshake') ||
+    failures.some(isConnectionSettingsError)
   );
 }
 
-async function compareWithSnapshot(
+async function verifyHashMatchesSnapshot(
   client: EtcdClient,
   member: Member,
   expected: Expected,
   { report }: HostContext,
 ): Promise<void> {
-  const answer = await fetchHashAtRevision(client, member, expected).catch((error: unknown) => {
+  const memberHash = await fetchHashAtRevision(client, member, expected).catch((error: unknown) => {
     if (error instanceof EtcdError) return error;
     throw error;
   });
-  if (answer === undefined || answer instanceof EtcdError) {
-    const reason = answer?.message ?? 'clients have already written to it';
+  if (memberHash === undefined || memberHash instanceof EtcdError) {
+    const reason = memberHash?.message ?? 'clients have already written to it';
     report.warn(`the data in etcd could not be compared with the snapshot: ${reason}`);
     return;
   }
-  if (answer.hash !== expected.hash) {
+  if (memberHash.hash !== expected.hash) {
     throw new RecoverError(
       'recover.not-equal',
-      `the data in etcd differs from the snapshot: its HashKV is ${answer.hash} instead of ${expected.hash}`,
+      `the data in etcd differs from the snapshot: its HashKV is ${memberHash.hash} instead of ${expected.hash}`,
       {
         advice:
           'The API server stays stopped. Check the disk of this host, run `recover --undo`, and try another snapshot.',
@@ -226,7 +236,7 @@ async function compareWithSnapshot(
     );
   }
   report.note(
-    `the data in etcd matches the snapshot: HashKV ${answer.hash} at revision ${expected.revision}`,
+    `the data in etcd matches the snapshot: HashKV ${memberHash.hash} at revision ${expected.revision}`,
   );
 }
 
@@ -234,7 +244,7 @@ async function compareWithSnapshot(
  * Compares the other members with this one. Members that were recovered before there was a quorum have not
  * been compared yet.
  */
-async function compareWithOtherMembers(
+async function verifyHashMatchesOtherMembers(
   client: EtcdClient,
   ownMember: Member,
   otherMembers: readonly Member[],
@@ -243,14 +253,17 @@ async function compareWithOtherMembers(
   const matchingMembers = [ownMember.name];
   try {
     const { hash, revision, compactRevision } = await client.hashKV(ownMember, 0n);
-    const point = { revision: Number(revision), compactRevision: Math.max(0, Number(compactRevision)) };
+    const comparedRevisions = {
+      revision: Number(revision),
+      compactRevision: Math.max(0, Number(compactRevision)),
+    };
     for (const member of otherMembers) {
-      const answer = await fetchHashAtRevision(client, member, point);
-      if (answer === undefined) continue;
-      if (answer.hash !== hash) {
+      const memberHash = await fetchHashAtRevision(client, member, comparedRevisions);
+      if (memberHash === undefined) continue;
+      if (memberHash.hash !== hash) {
         throw new RecoverError(
           'recover.not-equal',
-          `${member.name} and ${ownMember.name} have different data: their HashKV at revision ${revision} is ${answer.hash} and ${hash}`,
+          `${member.name} and ${ownMember.name} have different data: their HashKV at revision ${revision} is ${memberHash.hash} and ${hash}`,
           {
             advice: `Check the disks of both hosts. Then recover ${member.name} again, or rejoin it with --rejoin.`,
           },
@@ -275,8 +288,8 @@ export async function fetchHashAtRevision(
   member: Member,
   { revision, compactRevision }: Pick<Expected, 'revision' | 'compactRevision'>,
 ): Promise<MemberHash | undefined> {
-  const now = await client.hashKV(member, 0n);
-  if (now.revision === BigInt(revision)) return now;
+  const currentHash = await client.hashKV(member, 0n);
+  if (currentHash.revision === BigInt(revision)) return currentHash;
   const memberHash = await client.hashKV(member, BigInt(revision));
   // etcd reports -1 if it has never compacted.
   return Math.max(0, Number(memberHash.compactRevision)) === compactRevision ? memberHash : undefined;

@@ -53,13 +53,13 @@ interface HostTools {
 
 type ToolMember = Pick<RecoverableMember, 'dataDir' | 'version' | 'image'>;
 
-/** @param snapshot the etcd version of the snapshot */
+/** @param snapshotEtcdVersion the etcd version of the snapshot */
 export async function findHostTools(
   files: HostFiles,
   member: ToolMember,
-  snapshot: string | undefined,
+  snapshotEtcdVersion: string | undefined,
 ): Promise<HostTools> {
-  const version = snapshot ?? member.version;
+  const version = snapshotEtcdVersion ?? member.version;
   const selectTools = (allTools: readonly EtcdTool[]) => ({
     ...selectRestoreTool(allTools, version),
     etcd: selectBestTool(
@@ -73,7 +73,7 @@ export async function findHostTools(
     isSameMinor(firstChoice.tool?.version, version) && isSameMinor(firstChoice.etcd?.version, member.version);
   const { tool, etcd, inImage } = isCompatible
     ? firstChoice
-    : selectTools([...allTools, ...(await copyToolsOfImage(files, member.image))]);
+    : selectTools([...allTools, ...(await copyToolsFromImage(files, member.image))]);
   return { restore: tool?.path, etcd: etcd?.path, inImage };
 }
 
@@ -81,11 +81,10 @@ export async function findHostTools(
  * Copies the programs out of the image that etcd's manifest names, because a crashing etcd has no running
  * container. That image is as trustworthy as the container.
  */
-async function copyToolsOfImage(files: HostFiles, image: string | undefined): Promise<EtcdTool[]> {
+async function copyToolsFromImage(files: HostFiles, image: string | undefined): Promise<EtcdTool[]> {
   if (image === undefined || !runsOnHostItself(files)) return [];
   const mount = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-image-'));
-  const runCtrImages = (...words: string[]) =>
-    runOnHost('ctr', ['--namespace', 'k8s.io', 'images', ...words]);
+  const runCtrImages = (...args: string[]) => runOnHost('ctr', ['--namespace', 'k8s.io', 'images', ...args]);
   try {
     if (!(await runCtrImages('mount', image, mount)).ok) return [];
     const copies: EtcdTool[] = [];
@@ -126,7 +125,7 @@ const TOOL_BYTES = 50_000_000;
 export async function makeToolFolder({ root }: HostFiles): Promise<string> {
   for (const parent of PROGRAM_FOLDERS) {
     const folder = path.join(root, parent, 'bin');
-    if (await canHoldTool(folder)) return folder;
+    if (await isFolderUsableForTool(folder)) return folder;
   }
   throw new RecoverError(
     'recover.host-failed',
@@ -137,7 +136,7 @@ export async function makeToolFolder({ root }: HostFiles): Promise<string> {
   );
 }
 
-async function canHoldTool(folder: string): Promise<boolean> {
+async function isFolderUsableForTool(folder: string): Promise<boolean> {
   const probe = path.join(folder, '.probe');
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -172,7 +171,7 @@ function canRestore({ program, version }: EtcdTool): boolean {
  * Whether the program is installed on the host and can bump revisions. Such a program is preferred to one in
  * a container.
  */
-function isCapableHostTool({ from, version }: EtcdTool): boolean {
+function isHostToolWithBumpSupport({ from, version }: EtcdTool): boolean {
   const [minor, patch] = [parseMinor(version), parsePatch(version)];
   return from === 'host' && (minor > 5 || patch >= (minor === 5 ? 10 : 27));
 }
@@ -191,7 +190,7 @@ export function selectBestTool(
   return [...tools].sort(
     (a, b) =>
       computeVersionDistance(a) - computeVersionDistance(b) ||
-      Number(isCapableHostTool(b)) - Number(isCapableHostTool(a)) ||
+      Number(isHostToolWithBumpSupport(b)) - Number(isHostToolWithBumpSupport(a)) ||
       Number(b.program === 'etcdutl') - Number(a.program === 'etcdutl') ||
       parsePatch(b.version) - parsePatch(a.version),
   )[0];

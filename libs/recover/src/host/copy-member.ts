@@ -25,36 +25,36 @@ export interface MemberCopy {
  *
  * @param source the member of the journal, or its old data: see `withDataInSubfolder`
  */
-export async function copyMember(
+export async function copyMemberDataAndApplyWal(
   { files, report, signal }: HostContext,
   journal: Journal,
   source: RecoverableMember,
 ): Promise<MemberCopy> {
   const dataDir = resolveHostPath(files, source.dataDir).here;
   const walDir = source.walDir && resolveHostPath(files, source.walDir).here;
-  const copy = getMemberCopyPath(files, journal);
+  const copyFolder = getMemberCopyPath(files, journal);
   report.waitingFor("copying etcd's data");
-  await removeTree(copy);
-  await mkdir(copy, { mode: 0o700 });
+  await removeTree(copyFolder);
+  await mkdir(copyFolder, { mode: 0o700 });
   // Read the members from the original, because `--force-new-cluster` removes the other members from the copy.
   const members = await readKnownMembers(dataDir, walDir);
   const { mtime } = await stat(path.join(dataDir, 'member', 'snap', 'db'));
-  await withOpenFolder(copy, async (place) => {
-    const member = path.join(place, 'member');
+  await withOpenFolder(copyFolder, async (openCopyFolder) => {
+    const memberFolder = path.join(openCopyFolder, 'member');
     // Copy the targets of symbolic links. Through a copied link, etcd would write to the member's original files.
     const copyOptions = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE };
-    await cp(path.join(dataDir, 'member'), member, copyOptions);
-    if (walDir !== undefined) await cp(walDir, path.join(member, 'wal'), copyOptions);
+    await cp(path.join(dataDir, 'member'), memberFolder, copyOptions);
+    if (walDir !== undefined) await cp(walDir, path.join(memberFolder, 'wal'), copyOptions);
     if (journal.tools.etcd === undefined) {
       report.warn(
         "this host has no etcd program to apply the write-ahead log, so the member's last writes may be missing",
       );
     } else {
-      await applyWriteAheadLog(journal.tools.etcd, place, source.name, signal);
+      await applyWriteAheadLog(journal.tools.etcd, openCopyFolder, source.name, signal);
     }
   });
   return {
-    file: path.join(copy, 'member', 'snap', 'db'),
+    file: path.join(copyFolder, 'member', 'snap', 'db'),
     writtenAt: mtime.toISOString(),
     members: typeof members === 'string' ? undefined : members,
   };

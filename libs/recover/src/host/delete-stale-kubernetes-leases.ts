@@ -1,6 +1,6 @@
 import { EtcdError } from '@etcd-kloset/etcd';
 import { type HostContext } from '../host-context.ts';
-import { connectToMember } from './check-member.ts';
+import { connectToMemberOrReturnError } from './check-member.ts';
 import { type RecoverableMember } from './member-folders.ts';
 
 const CONNECT_MS = 60_000;
@@ -19,7 +19,7 @@ export async function deleteStaleLeases(
 ): Promise<void> {
   if (host.apiServer === undefined || host.manifests.length === 0) return;
   const prefix = `/${(host.apiServer.etcdPrefix ?? 'registry').replaceAll(/^\/|\/$/g, '')}`;
-  const client = await connectToMember(context, { host }, { retryTimeoutMs: CONNECT_MS });
+  const client = await connectToMemberOrReturnError(context, { host }, { retryTimeoutMs: CONNECT_MS });
   if (client instanceof EtcdError) return;
   try {
     for (const query of [

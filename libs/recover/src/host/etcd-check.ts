@@ -3,10 +3,14 @@ import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
 import { type KnownMember } from '@etcd-kloset/restore';
 import { type Check } from '../check-result.ts';
 import { type HostContext } from '../host-context.ts';
-import { connectToMember, fetchHashAtRevision, isConnectionSettingsError } from './check-member.ts';
+import {
+  connectToMemberOrReturnError,
+  fetchHashAtRevision,
+  isConnectionSettingsError,
+} from './check-member.ts';
 import { type RecoverableMember } from './member-folders.ts';
 import { formatMemberName } from './members.ts';
-import { fetchPeerCluster, resolveTlsPaths } from './probe-peer-ports.ts';
+import { fetchClusterInfoFromPeerPort, resolveTlsPaths } from './probe-peer-ports.ts';
 
 export interface EtcdCheck {
   readonly check: Check;
@@ -30,18 +34,20 @@ export async function checkEtcd(
   { host, others, leftBehind }: EtcdCheckRequest,
 ): Promise<EtcdCheck> {
   const knownMembers = [...others, ...leftBehind];
-  const client = await connectToMember(context, { host }, { retryTimeoutMs: 0, others: true });
-  if (client instanceof EtcdError) return { check: describeFailure(client) };
+  const client = await connectToMemberOrReturnError(context, { host }, { retryTimeoutMs: 0, others: true });
+  if (client instanceof EtcdError) return { check: etcdErrorToCheckResult(client) };
   try {
     const { clusterId } = client;
     const tls = resolveTlsPaths(context.files, host.tls);
-    const answers = await Promise.all(knownMembers.map(({ peerUrls }) => fetchPeerCluster(peerUrls, tls)));
+    const answers = await Promise.all(
+      knownMembers.map(({ peerUrls }) => fetchClusterInfoFromPeerPort(peerUrls, tls)),
+    );
     const otherClusterMembers = knownMembers
       .filter((_, at) => ![undefined, clusterId].includes(answers[at]?.clusterId))
       .map(formatMemberName);
     const otherNames = others.map(({ name }) => name);
     if (otherClusterMembers.length === 0)
-      return { clusterId, check: await compareMembers(client, host.name, otherNames) };
+      return { clusterId, check: await checkVotersHealthAndHashes(client, host.name, otherNames) };
     const remedy = `Remove them from the load balancer, then run: ${suggestCommand('recover', [], { ssh: host.name, rejoin: otherClusterMembers.join(',') })}`;
     return {
       clusterId,
@@ -49,31 +55,31 @@ export async function checkEtcd(
     };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    return { clusterId: client.clusterId, check: describeFailure(error) };
+    return { clusterId: client.clusterId, check: etcdErrorToCheckResult(error) };
   } finally {
     client.close();
   }
 }
 
 /** Checks that all voters answer, have no alarm, and have the same hash as the named one. `otherNames` must be voters too. */
-export async function compareMembers(
+export async function checkVotersHealthAndHashes(
   client: EtcdClient,
   ownName: string,
   otherNames: readonly string[] = [],
 ): Promise<Check> {
   const voters = (await client.members()).filter(({ isLearner }) => !isLearner);
   const statuses = await Promise.all(voters.map((member) => client.status(member).catch(() => undefined)));
-  const silentVoters = voters.filter((_, at) => statuses[at] === undefined);
-  if (silentVoters.length > 0) {
-    const names = silentVoters.map(({ name, peerUrls }) => name || peerUrls.join(','));
+  const unresponsiveVoters = voters.filter((_, at) => statuses[at] === undefined);
+  if (unresponsiveVoters.length > 0) {
+    const names = unresponsiveVoters.map(({ name, peerUrls }) => name || peerUrls.join(','));
     return failedCheck(`etcd does not answer on ${formatNameList(names)}`, SEE_LOG);
   }
   const ownMember = voters.find(({ name }) => name === ownName);
-  const outsider = [ownName, ...otherNames].find(
+  const nonVoterName = [ownName, ...otherNames].find(
     (memberName) => !voters.some(({ name }) => name === memberName),
   );
-  if (ownMember === undefined || outsider !== undefined)
-    return failedCheck(`${outsider!} is not a voting member`, 'See `etcdctl member list`.');
+  if (ownMember === undefined || nonVoterName !== undefined)
+    return failedCheck(`${nonVoterName!} is not a voting member`, 'See `etcdctl member list`.');
   const alarms = [...new Set((await client.alarms()).map(({ type }) => type))];
   if (alarms.length > 0) {
     return failedCheck(
@@ -82,9 +88,12 @@ export async function compareMembers(
     );
   }
   const { hash, revision, compactRevision } = await client.hashKV(ownMember, 0n);
-  const point = { revision: Number(revision), compactRevision: Math.max(0, Number(compactRevision)) };
+  const comparedRevisions = {
+    revision: Number(revision),
+    compactRevision: Math.max(0, Number(compactRevision)),
+  };
   for (const member of voters.filter((voter) => voter !== ownMember)) {
-    const answer = await fetchHashAtRevision(client, member, point);
+    const answer = await fetchHashAtRevision(client, member, comparedRevisions);
     if (answer === undefined)
       return failedCheck('a compaction interrupted the comparison of hashes', 'Check again.');
     if (answer.hash !== hash) {
@@ -98,7 +107,7 @@ export async function compareMembers(
   return { name: 'etcd', status: 'passed', detail };
 }
 
-function describeFailure(error: EtcdError): Check {
+function etcdErrorToCheckResult(error: EtcdError): Check {
   if (!isConnectionSettingsError(error)) return failedCheck(error.message, SEE_LOG);
   const remedy = 'Run `etcdctl endpoint hashkv --cluster` with your own credentials.';
   return { name: 'etcd', status: 'warning', detail: `etcd refused the check: ${error.message}`, remedy };

@@ -32,7 +32,7 @@ export async function explainMissingMember(
 /**
  * For each setting that detection can miss: the option that supplies it, and the question that asks for it.
  */
-const MISSING = {
+const MISSING_SETTING_PROMPTS = {
   name: { option: 'name', flag: '--name NAME', question: 'Name of the member on this host: ' },
   peerUrls: {
     option: 'initialAdvertisePeerUrls',
@@ -55,7 +55,7 @@ export async function findMember(
   const {
     member,
     looked: searchedLocations,
-    missing: missingFiles,
+    missing: missingSettings,
     warnings,
   } = await detectEtcdMember(files, {
     kind,
@@ -66,8 +66,8 @@ export async function findMember(
   // Command-line options override the detected values.
   const { name, initialAdvertisePeerUrls, dataDir, walDir } = options;
   const settings = { name, initialAdvertisePeerUrls, dataDir };
-  const questions = missingFiles
-    .map((setting) => MISSING[setting])
+  const questions = missingSettings
+    .map((setting) => MISSING_SETTING_PROMPTS[setting])
     .filter(({ option }) => settings[option] === undefined);
   for (const { option, question } of questions) {
     settings[option] = (await ask?.(question))?.trim() || undefined;

@@ -5,7 +5,7 @@ import {
   type HostFiles,
   resolveHostPath,
   describeProcessesStartedFrom,
-  describeProcessesUsing,
+  describeProcessesWithFilesOpen,
 } from '@etcd-kloset/hosts';
 import { OWN_PREFIX } from '@etcd-kloset/restore';
 import { pollUntil } from '@etcd-kloset/timing';
@@ -19,8 +19,7 @@ const STOP_MS = 180_000;
 const POLL_MS = 250;
 /**
  * How long etcd gets to stop before it is killed with SIGKILL. A leader would spend many seconds on transferring
- * leadership to members that are
- * stopping too, and its write-ahead log makes a kill safe.
+ * leadership to members that are stopping too, and its write-ahead log makes a kill safe.
  */
 const ETCD_GRACE_MS = 2000;
 
@@ -51,22 +50,27 @@ export async function stopEtcdAndControlPlane({
 }: MemberContext): Promise<void> {
   for (const manifest of member.manifests) await disableStaticPod(files, member, manifest);
   if (member.unit !== undefined) await stopUnit(files, member.unit, signal);
-  const heldManifests = member.manifests.map((manifest) => getHeldManifestPath(files, member, manifest));
+  const disabledManifests = member.manifests.map((manifest) =>
+    getDisabledManifestPath(files, member, manifest),
+  );
   const start = Date.now();
   let runningProcesses: string[] = [];
-  const hasStopped = async (): Promise<boolean> => {
+  const terminateAndCheckStopped = async (): Promise<boolean> => {
     // The first poll only lists the processes and signals none. The pause after it lets the kubelet notice that the
     // manifests are gone.
     if (runningProcesses.length > 0)
-      await terminateStaticPodProcesses(files, heldManifests, Date.now() > start + ETCD_GRACE_MS);
-    const users = await describeProcessesUsing(files, await listDatabaseFiles(files, member));
+      await terminateStaticPodProcesses(files, disabledManifests, Date.now() > start + ETCD_GRACE_MS);
+    const databaseProcesses = await describeProcessesWithFilesOpen(
+      files,
+      await listDatabaseFiles(files, member),
+    );
     runningProcesses = [
-      ...new Set([...users, ...(await describeProcessesStartedFrom(files, heldManifests))]),
+      ...new Set([...databaseProcesses, ...(await describeProcessesStartedFrom(files, disabledManifests))]),
     ];
     if (runningProcesses.length > 0) report?.waitingFor(`${runningProcesses.join(', ')} must stop`);
     return runningProcesses.length === 0;
   };
-  await pollUntil(hasStopped, {
+  await pollUntil(terminateAndCheckStopped, {
     intervalMs: POLL_MS,
     timeoutMs: STOP_MS,
     onTimeout: () => {
@@ -79,23 +83,23 @@ export async function stopEtcdAndControlPlane({
 }
 
 /** The control-plane processes that can be killed at once. The kernel truncates process names to 15 characters. */
-const STATELESS = ['kube-apiserver', 'kube-controller', 'kube-scheduler'];
+const STATELESS_PROCESS_NAMES = ['kube-apiserver', 'kube-controller', 'kube-scheduler'];
 
 /**
  * Terminates the processes of the static pods whose manifests were moved away, without waiting for the kubelet. The
- * kubelet gives an API server whose etcd is gone 30 s to
- * end. And a kubelet that has not reached an API server since it started, as after a reboot without a quorum, stops no pod at all.
+ * kubelet gives an API server whose etcd is gone 30 s to end. And a kubelet that has not reached an API server since it
+ * started, as after a reboot without a quorum, stops no pod at all.
  */
 async function terminateStaticPodProcesses(
   files: HostFiles,
   manifests: readonly string[],
-  isEtcdOverdue: boolean,
+  isEtcdGracePeriodOver: boolean,
 ): Promise<void> {
   if (!runsOnHostItself(files)) return;
   for (const { pid, name } of await findProcessesStartedFrom(files, manifests)) {
     try {
-      if (STATELESS.includes(name)) process.kill(pid, 'SIGKILL');
-      else if (name === 'etcd') process.kill(pid, isEtcdOverdue ? 'SIGKILL' : 'SIGTERM');
+      if (STATELESS_PROCESS_NAMES.includes(name)) process.kill(pid, 'SIGKILL');
+      else if (name === 'etcd') process.kill(pid, isEtcdGracePeriodOver ? 'SIGKILL' : 'SIGTERM');
     } catch {
       // The process has ended by itself, or the kubelet will end it.
     }
@@ -108,8 +112,10 @@ async function terminateStaticPodProcesses(
  */
 async function listDatabaseFiles(files: HostFiles, { dataDir }: RecoverableMember): Promise<string[]> {
   const { here } = resolveHostPath(files, dataDir);
-  const ownNames = (await readdir(here).catch(() => [])).filter((name) => name.startsWith(OWN_PREFIX));
-  return ['', ...ownNames].map((folder) => path.join(here, folder, 'member', 'snap', 'db'));
+  const recoveryFolderNames = (await readdir(here).catch(() => [])).filter((name) =>
+    name.startsWith(OWN_PREFIX),
+  );
+  return ['', ...recoveryFolderNames].map((folder) => path.join(here, folder, 'member', 'snap', 'db'));
 }
 
 /**
@@ -190,7 +196,11 @@ async function enableStaticPod(files: HostFiles, member: RecoverableMember, mani
 }
 
 /** Returns the path of a manifest while its pod is stopped. */
-export function getHeldManifestPath(files: HostFiles, member: RecoverableMember, manifest: string): string {
+export function getDisabledManifestPath(
+  files: HostFiles,
+  member: RecoverableMember,
+  manifest: string,
+): string {
   return resolveManifestPaths(files, member, manifest).disabled;
 }
 
@@ -261,11 +271,11 @@ async function startUnit(files: HostFiles, unit: string, signal: AbortSignal): P
   await runSystemctl(['start', '--no-block', unit], signal);
 }
 
-async function runSystemctl(words: readonly string[], signal: AbortSignal): Promise<void> {
-  const { ok, stderr } = await runOnHost('systemctl', words, signal);
+async function runSystemctl(args: readonly string[], signal: AbortSignal): Promise<void> {
+  const { ok, stderr } = await runOnHost('systemctl', args, signal);
   if (ok) return;
-  const unit = words.at(-1)!;
-  throw new RecoverError('recover.host-failed', `systemctl ${words.join(' ')} failed: ${stderr}`, {
+  const unit = args.at(-1)!;
+  throw new RecoverError('recover.host-failed', `systemctl ${args.join(' ')} failed: ${stderr}`, {
     advice: `See \`systemctl status ${unit}\` and \`journalctl -u ${unit}\`.`,
   });
 }

@@ -38,7 +38,7 @@ export async function lockHost(
   operator: string,
 ): Promise<() => void> {
   const address = `\0etcd-kloset-recover-${createHash('sha256').update(realpathSync(files.root)).digest('hex').slice(0, 16)}`;
-  let firstAnswer: LockHolder | undefined;
+  let firstSeenHolder: LockHolder | undefined;
   const tryLock = async (): Promise<Server | undefined> => {
     const lockedAt = new Date().toISOString();
     const server = await tryListen(address, () => ({
@@ -47,13 +47,13 @@ export async function lockHost(
       heartbeat: readHeartbeat(),
     }));
     if (server !== undefined) return server;
-    const holder = await askHolder(address);
-    if (firstAnswer?.since !== holder?.since) firstAnswer = holder;
-    if (holder?.heartbeat !== firstAnswer?.heartbeat) throw lockedError(holder);
-    report.waitingFor(`${describeHolder(holder)} has the lock, and may have lost its connection`);
+    const holder = await queryLockHolder(address);
+    if (firstSeenHolder?.since !== holder?.since) firstSeenHolder = holder;
+    if (holder?.heartbeat !== firstSeenHolder?.heartbeat) throw lockedError(holder);
+    report.waitingFor(`${describeLockHolder(holder)} has the lock, and may have lost its connection`);
     return undefined;
   };
-  const onTimeout = (): Promise<never> => Promise.reject(lockedError(firstAnswer));
+  const onTimeout = (): Promise<never> => Promise.reject(lockedError(firstSeenHolder));
   const server = await pollUntil(tryLock, { intervalMs: 250, timeoutMs: WAIT_MS, onTimeout, signal });
   return () => void server.close();
 }
@@ -74,17 +74,17 @@ async function tryListen(address: string, describe: () => LockHolder): Promise<S
 }
 
 /** @returns undefined if the lock holder does not answer, for example because it is busy or is an earlier release */
-function askHolder(address: string): Promise<LockHolder | undefined> {
+function queryLockHolder(address: string): Promise<LockHolder | undefined> {
   const answer = json(connect({ path: address, signal: AbortSignal.timeout(ANSWER_MS) }));
   return (answer as Promise<LockHolder>).catch(() => undefined);
 }
 
-function describeHolder(holder: LockHolder | undefined): string {
+function describeLockHolder(holder: LockHolder | undefined): string {
   return `another \`recover\` or \`setup\`${holder === undefined ? '' : `, started by ${holder.operator} at ${holder.since},`}`;
 }
 
 function lockedError(holder: LockHolder | undefined): RecoverError {
-  return new RecoverError('recover.under-way', `${describeHolder(holder)} is running on this host`, {
+  return new RecoverError('recover.under-way', `${describeLockHolder(holder)} is running on this host`, {
     advice: 'Nothing was changed. Wait until it has finished, or ask its operator to cancel it.',
   });
 }

@@ -17,7 +17,7 @@ import {
 import { type HostContext } from '../host-context.ts';
 import { createFileOperations } from '../ssh/transfer.ts';
 import { copyToolIfInContainer, findHostTools, makeToolFolder } from './choose-tools.ts';
-import { copyMember, removeMemberCopy } from './copy-member.ts';
+import { copyMemberDataAndApplyWal, removeMemberCopy } from './copy-member.ts';
 import { deleteStaleLeases } from './delete-stale-kubernetes-leases.ts';
 import { startControlPlanePods, startEtcd } from './host-control.ts';
 import { lockHost } from './host-lock.ts';
@@ -33,18 +33,18 @@ import {
   writePlanFile,
 } from './journal.ts';
 import {
-  listMemberFolders,
+  listDataAndWalFolders,
   type RecoverableMember,
   getRecoveryFolderNames,
   withDataInSubfolder,
 } from './member-folders.ts';
 import { findRunningMembers } from './members.ts';
 import { readPreRecoveryData } from './pre-recovery-data.ts';
-import { requireNoNestedMounts, requireSpace } from './preconditions.ts';
+import { requireNoNestedMounts, requireDiskSpaceForRestore } from './preconditions.ts';
 import { resolveTlsPaths, waitForPeerPort } from './probe-peer-ports.ts';
 import { stageReplacements } from './replace-files.ts';
 import { listRestoredFiles, removeRestoredFiles, restoreAttachedFiles } from './restore-attachments.ts';
-import { finishNewNode, issueHostCertificates } from './set-up-new-kubeadm-host.ts';
+import { finalizeNewControlPlaneNode, issueHostCertificates } from './set-up-new-kubeadm-host.ts';
 import { makeFolder, restoreFileIntoSubfolder } from './stage-restored-data.ts';
 import { type RecoveryStep, runRecoveryStep, runUndoStep, type StepRequest, type UndoStep } from './steps.ts';
 
@@ -85,7 +85,7 @@ function createInspectOperations(context: HostContext) {
     hasFile: (file: string) => existsOnHost(files, file),
     async requireSpace({ member, bytes }: { member: RecoverableMember; bytes: number }) {
       await requireNoNestedMounts(files, member);
-      await requireSpace(listMemberFolders(files, member)[0]!, bytes);
+      await requireDiskSpaceForRestore(listDataAndWalFolders(files, member)[0]!, bytes);
     },
     findRunningMembers: ({ member, others }: { member: RecoverableMember; others: readonly KnownMember[] }) =>
       findRunningMembers(files, member, others),
@@ -112,8 +112,8 @@ function createInspectOperations(context: HostContext) {
     /** Reads the members from the data that a recovery has moved aside, or is about to. */
     async readOldMembers({ host, id }: Journal): Promise<readonly KnownMember[]> {
       const { here } = resolveHostPath(files, host.dataDir);
-      const movedAside = await readKnownMembers(path.join(here, getRecoveryFolderNames(id).before));
-      const members = typeof movedAside === 'string' ? await readKnownMembers(here) : movedAside;
+      const membersInOldData = await readKnownMembers(path.join(here, getRecoveryFolderNames(id).before));
+      const members = typeof membersInOldData === 'string' ? await readKnownMembers(here) : membersInOldData;
       return typeof members === 'string' ? [] : members;
     },
   };
@@ -122,7 +122,7 @@ function createInspectOperations(context: HostContext) {
 function createRecoveryOperations(context: HostContext) {
   const { files } = context;
   const getIncomingFolder = ({ host }: Journal): string =>
-    path.join(listMemberFolders(files, host)[0]!, `${OWN_PREFIX}incoming`);
+    path.join(listDataAndWalFolders(files, host)[0]!, `${OWN_PREFIX}incoming`);
   return {
     async writeJournal(journal: Journal): Promise<Journal> {
       await writeJournal(files, journal);
@@ -133,7 +133,7 @@ function createRecoveryOperations(context: HostContext) {
     writePlanFile: (journal: Journal) => writePlanFile(files, journal),
     /** @returns where a database should be written: on etcd's own disk, which was checked for space */
     async placeDatabase(journal: Journal): Promise<string> {
-      await makeFolder(listMemberFolders(files, journal.host)[0]!, journal.host);
+      await makeFolder(listDataAndWalFolders(files, journal.host)[0]!, journal.host);
       await removeTree(getIncomingFolder(journal));
       await mkdir(getIncomingFolder(journal), { mode: 0o700 });
       return path.join(getIncomingFolder(journal), 'db');
@@ -160,7 +160,7 @@ function createRecoveryOperations(context: HostContext) {
     /** Removes data that was prepared but never used, including that of earlier attempts. */
     async discardPrepared({ journal, kind }: { journal: Journal; kind: 'ready' | 'bumped' }): Promise<void> {
       await removeTree(getIncomingFolder(journal));
-      for (const folder of listMemberFolders(files, journal.host)) {
+      for (const folder of listDataAndWalFolders(files, journal.host)) {
         for (const name of await readdir(folder).catch(() => []))
           if (name.startsWith(getRecoveryFolderNames('')[kind])) await removeTree(path.join(folder, name));
       }
@@ -180,7 +180,8 @@ function createRecoveryOperations(context: HostContext) {
     /** Restores files on a host that has no journal, or none yet. */
     restoreFiles: (attachedFiles: readonly AttachedFile[]) =>
       restoreAttachedFiles(context, attachedFiles, undefined),
-    listRestoredFiles: (recovery: string | undefined) => Promise.resolve(listRestoredFiles(files, recovery)),
+    listRestoredFiles: (recoveryId: string | undefined) =>
+      Promise.resolve(listRestoredFiles(files, recoveryId)),
     removeRestoredFiles: () => removeRestoredFiles(context, undefined),
     runRecoveryStep: (request: StepRequest<RecoveryStep>) => runRecoveryStep(context, request),
     runUndoStep: (request: StepRequest<UndoStep>) => runUndoStep(context, request),
@@ -189,11 +190,11 @@ function createRecoveryOperations(context: HostContext) {
     deleteStaleLeases: ({ host, revision }: { host: RecoverableMember; revision: number }) =>
       deleteStaleLeases(context, host, revision),
     async finishNewNode({ newHost }: Journal): Promise<void> {
-      if (newHost !== undefined) await finishNewNode(context, newHost);
+      if (newHost !== undefined) await finalizeNewControlPlaneNode(context, newHost);
     },
     copyMember({ journal, data }: { journal: Journal; data: 'current' | 'old' }) {
       const { host, id } = journal;
-      return copyMember(
+      return copyMemberDataAndApplyWal(
         context,
         journal,
         data === 'old' ? withDataInSubfolder(host, getRecoveryFolderNames(id).before) : host,
@@ -209,10 +210,10 @@ function createJoinOperations(context: HostContext) {
   type Change = Record<'via' | 'member', RecoverableMember>;
   return {
     async retireOldMember(state: joining.JoinState): Promise<joining.JoinState> {
-      const retirementResult = await joining.retireOldMember(context, state);
+      const updatedJoinState = await joining.retireOldMember(context, state);
       // The journal is removed, because undoing or resuming an earlier recovery would restart an old cluster.
       await removeJournal(files);
-      return retirementResult;
+      return updatedJoinState;
     },
     addLearner: ({ via, member }: Change) => joining.addLearner(context, via, member),
     promoteLearner: ({ via, member }: Change) => joining.promoteLearner(context, via, member),

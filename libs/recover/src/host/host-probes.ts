@@ -39,10 +39,10 @@ export function createHostProbes(context: HostContext): HostProbes {
   const { files, signal } = context;
   const listBackupUnits = async (): Promise<string[]> => {
     if (!runsOnHostItself(files)) return [];
-    const words = ['list-units', '--plain', '--no-legend', '--state=active,activating'];
+    const systemctlArgs = ['list-units', '--plain', '--no-legend', '--state=active,activating'];
     const { stdout } = await runOnHost(
       'systemctl',
-      [...words, 'etcd-backup*.timer', 'etcd-follow*.service'],
+      [...systemctlArgs, 'etcd-backup*.timer', 'etcd-follow*.service'],
       signal,
     );
     return stdout.match(/^etcd-\S+/gm) ?? [];
@@ -63,8 +63,8 @@ export function createHostProbes(context: HostContext): HostProbes {
       try {
         const { ca, cert, key, server: endpoint } = (await readKubeconfig(files, ADMIN_KUBECONFIG))!;
         // An API server's certificate always has the name `kubernetes`, but not its loopback address.
-        const name = server === endpoint ? {} : { servername: 'kubernetes' };
-        return await httpsGet(`${server}${path}`, { ca, cert, key, ...name, signal });
+        const serverNameOption = server === endpoint ? {} : { servername: 'kubernetes' };
+        return await httpsGet(`${server}${path}`, { ca, cert, key, ...serverNameOption, signal });
       } catch (error) {
         signal.throwIfAborted();
         return { ok: false, text: describeError(error) };

@@ -14,7 +14,7 @@ import { explainMissingMember, findMember, type MemberOptions } from './find-mem
 import { type JoinState, readJoinState } from './join-member.ts';
 import { type Journal, readJournal } from './journal.ts';
 import { readHostMemberData, type RecoverableMember } from './member-folders.ts';
-import { fetchPeerCluster, listOwnAddresses, resolveTlsPaths } from './probe-peer-ports.ts';
+import { fetchClusterInfoFromPeerPort, listOwnAddresses, resolveTlsPaths } from './probe-peer-ports.ts';
 import { runsOnHostItself, runOnHost } from './run-on-host.ts';
 
 /** What is set up on a host. */
@@ -89,7 +89,7 @@ export async function inspectMember(
 ): Promise<MemberState> {
   const { files, report, signal } = context;
   report.waitingFor("reading etcd's data");
-  const peerAnswer = await fetchPeerCluster(member.peerUrls, resolveTlsPaths(files, member.tls));
+  const peerAnswer = await fetchClusterInfoFromPeerPort(member.peerUrls, resolveTlsPaths(files, member.tls));
   const isOwn = peerAnswer?.members.some(({ peerUrls }) =>
     peerUrls.some((url) => member.peerUrls.includes(url)),
   );

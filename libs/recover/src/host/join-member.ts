@@ -9,14 +9,14 @@ import { pollUntil } from '@etcd-kloset/timing';
 import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
 import { STATE_FOLDER } from '../host-folders.ts';
-import { connectToMember, isConnectionSettingsError } from './check-member.ts';
+import { connectToMemberOrReturnError, isConnectionSettingsError } from './check-member.ts';
 import { stopEtcdAndControlPlane } from './host-control.ts';
 import { writeStateFile } from './journal.ts';
 import {
-  listMemberFolders,
+  listDataAndWalFolders,
   withDataInSubfolder,
-  moveIntoSubfolder,
-  moveOutOfSubfolder,
+  moveEtcdFilesIntoSubfolder,
+  moveEtcdFilesOutOfSubfolder,
   getRecoveryFolderNames,
   type RecoverableMember,
 } from './member-folders.ts';
@@ -59,8 +59,8 @@ export async function retireOldMember(
   if (state.stage !== 'stopping') return state;
   await writeJoinState(files, state);
   await stopEtcdAndControlPlane({ files, member: state.host, report, signal });
-  for (const folder of listMemberFolders(files, state.host))
-    await moveIntoSubfolder(folder, getRecoveryFolderNames(state.id).before);
+  for (const folder of listDataAndWalFolders(files, state.host))
+    await moveEtcdFilesIntoSubfolder(folder, getRecoveryFolderNames(state.id).before);
   return writeJoinState(files, { ...state, stage: 'emptied' });
 }
 
@@ -71,13 +71,13 @@ export async function retireOldMember(
 export async function syncDataAsLearner(
   { files, report, signal }: HostContext,
   state: JoinState,
-  members: string,
+  initialCluster: string,
 ): Promise<JoinState> {
   const { host, id, etcd } = state;
   const { ready } = getRecoveryFolderNames(id);
   const stagedHost = withDataInSubfolder(host, ready);
   const toLocalPath = (file: string): string => resolveHostPath(files, file).here;
-  const folders = listMemberFolders(files, host);
+  const folders = listDataAndWalFolders(files, host);
   for (const folder of folders) {
     await removeTree(path.join(folder, ready));
     await mkdir(path.join(folder, ready), { recursive: true, mode: 0o700 });
@@ -85,7 +85,7 @@ export async function syncDataAsLearner(
   const flags = [
     ...[`--name=${host.name}`, `--data-dir=${toLocalPath(stagedHost.dataDir)}`],
     ...(stagedHost.walDir === undefined ? [] : [`--wal-dir=${toLocalPath(stagedHost.walDir)}`]),
-    ...[`--initial-cluster=${members}`, '--initial-cluster-state=existing'],
+    ...[`--initial-cluster=${initialCluster}`, '--initial-cluster-state=existing'],
     `--initial-advertise-peer-urls=${host.peerUrls.join(',')}`,
     `--advertise-client-urls=${host.clientUrls.at(-1)!}`,
     ...(host.peerFlags ?? []).map((flag) => flag.replace(/(?<=-file=).*/, toLocalPath)),
@@ -106,50 +106,52 @@ export async function moveSyncedDataIntoPlace(
   { files }: HostContext,
   { host, id }: JoinState,
 ): Promise<void> {
-  for (const folder of listMemberFolders(files, host).reverse())
-    await moveOutOfSubfolder(folder, getRecoveryFolderNames(id).ready);
+  for (const folder of listDataAndWalFolders(files, host).reverse())
+    await moveEtcdFilesOutOfSubfolder(folder, getRecoveryFolderNames(id).ready);
 }
 
 /** etcd refuses membership changes for some seconds after a member has connected, and a promotion until the learner is in sync. */
-const CHANGE_MS = 120_000;
+const MEMBERSHIP_CHANGE_TIMEOUT_MS = 120_000;
 
 /**
  * Adds the returning host as a learner. An existing entry for it is removed first: Raft cannot readmit a member that lost its log.
  *
- * @param via a healthy member on this host
+ * @param healthyMember a healthy member on this host
  * @returns the members in the form of `--initial-cluster`
  */
 export function addLearner(
   context: HostContext,
-  via: RecoverableMember,
-  joining: RecoverableMember,
+  healthyMember: RecoverableMember,
+  joiningMember: RecoverableMember,
 ): Promise<string> {
-  return runMembershipChange(context, via, async (client) => {
+  return runMembershipChange(context, healthyMember, async (client) => {
     for (const staleMember of (await client.members()).filter((listedMember) =>
-      isSameMember(listedMember, joining),
+      isSameMember(listedMember, joiningMember),
     ))
       await client.removeMember(staleMember);
-    await client.addLearner(joining.peerUrls);
+    await client.addLearner(joiningMember.peerUrls);
     const members = await client.members();
     const getMemberName = (member: Member): string =>
-      isSameMember(member, joining) ? joining.name : member.name || member.id;
+      isSameMember(member, joiningMember) ? joiningMember.name : member.name || member.id;
     return formatInitialCluster(new Map(members.map((member) => [getMemberName(member), member.peerUrls])));
   });
 }
 
 export function promoteLearner(
   context: HostContext,
-  via: RecoverableMember,
-  joining: RecoverableMember,
+  healthyMember: RecoverableMember,
+  joiningMember: RecoverableMember,
 ): Promise<void> {
-  return runMembershipChange(context, via, async (client) => {
-    const learner = (await client.members()).find((listedMember) => isSameMember(listedMember, joining));
+  return runMembershipChange(context, healthyMember, async (client) => {
+    const learner = (await client.members()).find((listedMember) =>
+      isSameMember(listedMember, joiningMember),
+    );
     if (learner === undefined) {
       throw new RecoverError(
         'recover.no-member',
-        `${joining.name} was removed from the cluster while it was joining`,
+        `${joiningMember.name} was removed from the cluster while it was joining`,
         {
-          advice: `Delete ${STATE_FOLDER}/${STATE_FILE} on ${joining.name}, then run the same command again.`,
+          advice: `Delete ${STATE_FOLDER}/${STATE_FILE} on ${joiningMember.name}, then run the same command again.`,
         },
       );
     }
@@ -159,10 +161,14 @@ export function promoteLearner(
 
 async function runMembershipChange<T>(
   context: HostContext,
-  via: RecoverableMember,
+  healthyMember: RecoverableMember,
   change: (client: EtcdClient) => Promise<T>,
 ): Promise<T> {
-  const client = await connectToMember(context, { host: via }, { retryTimeoutMs: CHANGE_MS });
+  const client = await connectToMemberOrReturnError(
+    context,
+    { host: healthyMember },
+    { retryTimeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS },
+  );
   if (client instanceof EtcdError) throw client;
   try {
     let refusal: EtcdError | undefined;
@@ -178,7 +184,12 @@ async function runMembershipChange<T>(
     };
     const onTimeout = (): Promise<never> => Promise.reject(refusal!);
     return (
-      await pollUntil(tryChange, { intervalMs: 500, timeoutMs: CHANGE_MS, onTimeout, signal: context.signal })
+      await pollUntil(tryChange, {
+        intervalMs: 500,
+        timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
+        onTimeout,
+        signal: context.signal,
+      })
     ).result;
   } finally {
     client.close();

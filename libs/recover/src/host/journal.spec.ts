@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { STATE_FOLDER } from '../host-folders.ts';
-import { findJournalRevision, type Journal, readJournal } from './journal.ts';
+import { findHighestRevisionInJournal, type Journal, readJournal } from './journal.ts';
 
 it('distinguishes a missing journal, a journal of another version and a corrupt one', async () => {
   const root = await mkdtemp(path.join(tmpdir(), 'kloset-journal-'));
@@ -21,7 +21,11 @@ it('distinguishes a missing journal, a journal of another version and a corrupt 
 
 it('the journal gives the highest revision that clients saw before a recovery or before its undo', () => {
   const findRevision = (highestRevision: number, servedRevision: number): number =>
-    findJournalRevision({ done: [], choices: { highestRevision }, servedRevision } as unknown as Journal);
+    findHighestRevisionInJournal({
+      done: [],
+      choices: { highestRevision },
+      servedRevision,
+    } as unknown as Journal);
   expect(findRevision(500, 9000)).toBe(9000);
   expect(findRevision(500, 0)).toBe(500);
 });

@@ -93,7 +93,7 @@ export function newRecoveryId(now = new Date()): string {
 }
 
 /** Returns the part of a new journal that is the same on every host. */
-export function newJournal(
+export function createSharedJournalFields(
   decisions: Required<Pick<Journal, 'way' | 'choices' | 'members' | 'oldMembers' | 'storeWords'>>,
 ): Omit<Journal, 'host' | 'tools'> {
   const now = new Date();
@@ -182,7 +182,7 @@ export function parseJournalPlan({ plan }: Pick<Journal, 'plan'>): RecoveryPlan 
 }
 
 /** Returns the highest revision that clients may have seen before, during or after the recovery in this journal. */
-export function findJournalRevision(journal: Journal | undefined): number {
+export function findHighestRevisionInJournal(journal: Journal | undefined): number {
   if (journal === undefined) return 0;
   const plan = journal.done.includes('place') ? parseJournalPlan(journal) : undefined;
   return Math.max(

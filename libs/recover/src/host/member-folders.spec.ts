@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import {
   readHostMemberData,
-  listMemberFolders,
-  moveIntoSubfolder,
-  moveOutOfSubfolder,
+  listDataAndWalFolders,
+  moveEtcdFilesIntoSubfolder,
+  moveEtcdFilesOutOfSubfolder,
   type RecoverableMember,
 } from './member-folders.ts';
 
@@ -21,7 +21,7 @@ it.each([
   expect(await readHostMemberData(files, member(walDir))).toBe(
     `there is no etcd write-ahead log in /no/such/root${expected}`,
   );
-  expect(listMemberFolders(files, member(walDir))).toHaveLength(folders);
+  expect(listDataAndWalFolders(files, member(walDir))).toHaveLength(folders);
 });
 
 let data: string;
@@ -39,11 +39,11 @@ it("a recovery swaps etcd's data and swaps it back, leaving lost+found in place"
   await mkdir(path.join(data, 'lost+found'));
   await put('member/db', 'old');
   await put('etcd-kloset-ready-1/member/db', 'new');
-  expect(await moveIntoSubfolder(data, 'etcd-kloset-before-1')).toBe(true);
-  await moveOutOfSubfolder(data, 'etcd-kloset-ready-1');
+  expect(await moveEtcdFilesIntoSubfolder(data, 'etcd-kloset-before-1')).toBe(true);
+  await moveEtcdFilesOutOfSubfolder(data, 'etcd-kloset-ready-1');
   expect(await readFile(path.join(data, 'member/db'), 'utf8')).toBe('new');
-  await moveIntoSubfolder(data, 'etcd-kloset-undone-1');
-  await moveOutOfSubfolder(data, 'etcd-kloset-before-1');
+  await moveEtcdFilesIntoSubfolder(data, 'etcd-kloset-undone-1');
+  await moveEtcdFilesOutOfSubfolder(data, 'etcd-kloset-before-1');
   expect(await readFile(path.join(data, 'member/db'), 'utf8')).toBe('old');
   expect(await readFile(path.join(data, 'etcd-kloset-undone-1/member/db'), 'utf8')).toBe('new');
   expect(await readdir(data)).toContain('lost+found');
@@ -51,19 +51,19 @@ it("a recovery swaps etcd's data and swaps it back, leaving lost+found in place"
 
 it("the swap of etcd's data does nothing when it is repeated, or when the folder is missing", async () => {
   await put('a.wal', 'x');
-  await moveIntoSubfolder(data, 'etcd-kloset-before-1');
-  expect(await moveIntoSubfolder(data, 'etcd-kloset-before-1')).toBe(false);
-  expect(await moveIntoSubfolder(path.join(data, 'missing'), 'etcd-kloset-before-1')).toBe(false);
-  await moveOutOfSubfolder(data, 'etcd-kloset-nothing');
+  await moveEtcdFilesIntoSubfolder(data, 'etcd-kloset-before-1');
+  expect(await moveEtcdFilesIntoSubfolder(data, 'etcd-kloset-before-1')).toBe(false);
+  expect(await moveEtcdFilesIntoSubfolder(path.join(data, 'missing'), 'etcd-kloset-before-1')).toBe(false);
+  await moveEtcdFilesOutOfSubfolder(data, 'etcd-kloset-nothing');
   expect(await readdir(data)).toEqual(['etcd-kloset-before-1']);
 });
 
 it('a recovery moves data that a restarted etcd created in the meantime to a stray folder', async () => {
   await put('etcd-kloset-before-1/member/db', 'old');
   await put('member/db', 'begun by a reboot');
-  await moveIntoSubfolder(data, 'etcd-kloset-before-1');
+  await moveEtcdFilesIntoSubfolder(data, 'etcd-kloset-before-1');
   await put('member/db', 'begun by a reboot');
-  await moveOutOfSubfolder(data, 'etcd-kloset-before-1');
+  await moveEtcdFilesOutOfSubfolder(data, 'etcd-kloset-before-1');
   expect(await readFile(path.join(data, 'member/db'), 'utf8')).toBe('old');
   const strays = (await readdir(data)).filter((name) => name.startsWith('etcd-kloset-stray-'));
   expect(strays).toHaveLength(2);
@@ -77,8 +77,8 @@ it("a recovery refuses to follow a link that etcd's user has put in the data dir
     await symlink(outside, path.join(data, 'etcd-kloset-before-1'));
     await put('ld.so.preload', 'mine');
     const refused = { code: 'restore.data-dir-failed' };
-    await expect(moveIntoSubfolder(data, 'etcd-kloset-before-1')).rejects.toMatchObject(refused);
-    await expect(moveOutOfSubfolder(data, 'etcd-kloset-before-1')).rejects.toMatchObject(refused);
+    await expect(moveEtcdFilesIntoSubfolder(data, 'etcd-kloset-before-1')).rejects.toMatchObject(refused);
+    await expect(moveEtcdFilesOutOfSubfolder(data, 'etcd-kloset-before-1')).rejects.toMatchObject(refused);
     expect(await readdir(outside)).toEqual(['shadow']);
     expect((await readdir(data)).sort()).toEqual(['etcd-kloset-before-1', 'ld.so.preload']);
   } finally {

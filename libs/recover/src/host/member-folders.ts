@@ -48,13 +48,13 @@ export function withDataInSubfolder(member: RecoverableMember, name: string): Re
 }
 
 /** Returns the data directory, and the WAL directory if it is outside that, as paths of this process. */
-export function listMemberFolders(files: HostFiles, member: RecoverableMember): string[] {
+export function listDataAndWalFolders(files: HostFiles, member: RecoverableMember): string[] {
   const dataDir = resolveHostPath(files, member.dataDir);
   if (member.walDir === undefined) return [dataDir.here];
   const walDir = resolveHostPath(files, member.walDir);
-  const isWithin = `${walDir.here}${path.sep}`.startsWith(`${dataDir.here}${path.sep}`);
+  const isWalInsideDataDir = `${walDir.here}${path.sep}`.startsWith(`${dataDir.here}${path.sep}`);
   // A WAL directory inside the data directory is moved with it.
-  return isWithin ? [dataDir.here] : [dataDir.here, walDir.here];
+  return isWalInsideDataDir ? [dataDir.here] : [dataDir.here, walDir.here];
 }
 
 /**
@@ -63,22 +63,23 @@ export function listMemberFolders(files: HostFiles, member: RecoverableMember): 
  *
  * @returns whether there were files to move
  */
-export async function moveIntoSubfolder(folder: string, name: string): Promise<boolean> {
+export async function moveEtcdFilesIntoSubfolder(folder: string, name: string): Promise<boolean> {
   if ((await listEtcdEntries(folder)).length === 0) return false;
-  await withOpenFolder(folder, async (place) => {
-    await mkdir(path.join(place, name), { recursive: true, mode: 0o700 });
-    await withOpenFolder(path.join(place, name), async (inner) => {
-      for (const entry of await listEtcdEntries(place)) {
+  await withOpenFolder(folder, async (openedFolder) => {
+    await mkdir(path.join(openedFolder, name), { recursive: true, mode: 0o700 });
+    await withOpenFolder(path.join(openedFolder, name), async (openedSubfolder) => {
+      for (const entry of await listEtcdEntries(openedFolder)) {
         // If the subfolder already has an entry of this name, the new entry was created by an etcd that started after
         // the first move.
-        if (await pathExists(path.join(inner, entry))) await moveStrayEntryAside(place, entry);
-        else await rename(path.join(place, entry), path.join(inner, entry));
+        if (await pathExists(path.join(openedSubfolder, entry)))
+          await moveStrayEntryAside(openedFolder, entry);
+        else await rename(path.join(openedFolder, entry), path.join(openedSubfolder, entry));
       }
       // The journal may be on another disk. After a power cut it must not record a move that this disk has
       // lost.
-      await syncFolder(inner);
+      await syncFolder(openedSubfolder);
     });
-    await syncFolder(place);
+    await syncFolder(openedFolder);
   });
   return true;
 }
@@ -88,27 +89,29 @@ export async function moveIntoSubfolder(folder: string, name: string): Promise<b
  *
  * Files that an etcd created there in the meantime are moved to a stray folder first.
  */
-export async function moveOutOfSubfolder(folder: string, name: string): Promise<void> {
+export async function moveEtcdFilesOutOfSubfolder(folder: string, name: string): Promise<void> {
   if (!(await pathExists(path.join(folder, name)))) return;
-  await withOpenFolder(folder, async (place) => {
-    await withOpenFolder(path.join(place, name), async (inner) => {
-      for (const entry of await listEtcdEntries(inner)) {
-        if (await pathExists(path.join(place, entry))) await moveStrayEntryAside(place, entry);
-        await rename(path.join(inner, entry), path.join(place, entry));
+  await withOpenFolder(folder, async (openedFolder) => {
+    await withOpenFolder(path.join(openedFolder, name), async (openedSubfolder) => {
+      for (const entry of await listEtcdEntries(openedSubfolder)) {
+        if (await pathExists(path.join(openedFolder, entry))) await moveStrayEntryAside(openedFolder, entry);
+        await rename(path.join(openedSubfolder, entry), path.join(openedFolder, entry));
       }
     });
-    await syncFolder(place);
-    await rmdir(path.join(place, name)).catch(ignoreErrorCodes('ENOENT', 'ENOTEMPTY'));
+    await syncFolder(openedFolder);
+    await rmdir(path.join(openedFolder, name)).catch(ignoreErrorCodes('ENOENT', 'ENOTEMPTY'));
   });
 }
 
-export async function isFolder(at: string): Promise<boolean> {
-  return (await stat(at).catch(() => undefined))?.isDirectory() === true;
+export async function isFolder(folderPath: string): Promise<boolean> {
+  return (await stat(folderPath).catch(() => undefined))?.isDirectory() === true;
 }
 
 async function moveStrayEntryAside(folder: string, entry: string): Promise<void> {
   const strayFolder = await mkdtemp(path.join(folder, `${OWN_PREFIX}stray-`));
-  await withOpenFolder(strayFolder, (place) => rename(path.join(folder, entry), path.join(place, entry)));
+  await withOpenFolder(strayFolder, (openedFolder) =>
+    rename(path.join(folder, entry), path.join(openedFolder, entry)),
+  );
 }
 
 async function pathExists(file: string): Promise<boolean> {

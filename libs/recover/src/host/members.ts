@@ -1,7 +1,7 @@
 import { type HostFiles } from '@etcd-kloset/hosts';
 import { type KnownMember } from '@etcd-kloset/restore';
 import { type RecoverableMember } from './member-folders.ts';
-import { fetchPeerCluster, resolveTlsPaths } from './probe-peer-ports.ts';
+import { fetchClusterInfoFromPeerPort, resolveTlsPaths } from './probe-peer-ports.ts';
 
 /** Returns those of the members that answer on their peer URLs. */
 export async function findRunningMembers(
@@ -10,7 +10,7 @@ export async function findRunningMembers(
   members: readonly KnownMember[],
 ): Promise<KnownMember[]> {
   const answers = await Promise.all(
-    members.map(({ peerUrls }) => fetchPeerCluster(peerUrls, resolveTlsPaths(files, tls))),
+    members.map(({ peerUrls }) => fetchClusterInfoFromPeerPort(peerUrls, resolveTlsPaths(files, tls))),
   );
   return members.filter((member, at) =>
     answers[at]?.members.some((listedMember) => isSameMember(listedMember, member)),
@@ -29,6 +29,6 @@ export function isSameMember(
   return (a.name !== '' && a.name === b.name) || a.peerUrls.some((url) => b.peerUrls.includes(url));
 }
 
-export function computeQuorumSize(members: number): number {
-  return Math.floor(members / 2) + 1;
+export function computeQuorumSize(memberCount: number): number {
+  return Math.floor(memberCount / 2) + 1;
 }

@@ -5,7 +5,7 @@ import { RecoverError } from '../errors.ts';
 import { type Journal } from './journal.ts';
 import {
   isFolder,
-  listMemberFolders,
+  listDataAndWalFolders,
   readHostMemberData,
   getRecoveryFolderNames,
   withDataInSubfolder,
@@ -29,7 +29,7 @@ export async function readPreRecoveryData(files: HostFiles, journal: Journal): P
  */
 async function requirePreRecoveryData(files: HostFiles, journal: Journal): Promise<void> {
   if (journal.state !== 'done' || journal.hadData === false) return;
-  for (const folder of listMemberFolders(files, journal.host)) {
+  for (const folder of listDataAndWalFolders(files, journal.host)) {
     const preRecoveryFolder = path.join(folder, getRecoveryFolderNames(journal.id).before);
     if (await isFolder(preRecoveryFolder)) continue;
     throw new RecoverError(

@@ -1,6 +1,10 @@
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { countRestoredBytes, parseMountPoints, requireSpace } from './preconditions.ts';
+import {
+  estimateRestoredDatabaseBytes,
+  parseMountPoints,
+  requireDiskSpaceForRestore,
+} from './preconditions.ts';
 
 it('the check of preconditions parses mount points, including those with spaces', () => {
   const info =
@@ -14,8 +18,10 @@ const holding = (bytes: number) => ({ buckets: [{ name: 'key', rows: 1, bytes, s
 
 it("the check of preconditions refuses a recovery if etcd's disk is too small, even if the data directory does not exist yet", async () => {
   const folder = path.join(tmpdir(), 'no', 'such', 'folder');
-  await expect(requireSpace(folder, countRestoredBytes(holding(1e18)))).rejects.toThrow(
-    /free, but the recovery needs/,
-  );
-  await expect(requireSpace(folder, countRestoredBytes(holding(1)))).resolves.toBeUndefined();
+  await expect(
+    requireDiskSpaceForRestore(folder, estimateRestoredDatabaseBytes(holding(1e18))),
+  ).rejects.toThrow(/free, but the recovery needs/);
+  await expect(
+    requireDiskSpaceForRestore(folder, estimateRestoredDatabaseBytes(holding(1))),
+  ).resolves.toBeUndefined();
 });

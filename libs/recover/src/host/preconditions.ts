@@ -5,7 +5,7 @@ import { formatBytes } from '@etcd-kloset/errors';
 import { type HostFiles } from '@etcd-kloset/hosts';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { RecoverError } from '../errors.ts';
-import { listMemberFolders, isFolder, type RecoverableMember } from './member-folders.ts';
+import { listDataAndWalFolders, isFolder, type RecoverableMember } from './member-folders.ts';
 
 /**
  * Rejects a mount point inside the data directory. It would be moved aside with the old data, and mounted
@@ -15,7 +15,7 @@ import { listMemberFolders, isFolder, type RecoverableMember } from './member-fo
  */
 export async function requireNoNestedMounts(files: HostFiles, member: RecoverableMember): Promise<void> {
   const mounts = parseMountPoints(await readFile('/proc/self/mountinfo', 'utf8').catch(() => ''));
-  const nestedMounts = listMemberFolders(files, member).flatMap((folder) =>
+  const nestedMounts = listDataAndWalFolders(files, member).flatMap((folder) =>
     mounts.filter((mount) => mount.startsWith(`${folder}${path.sep}`)),
   );
   if (nestedMounts.length === 0) return;
@@ -40,9 +40,9 @@ export function parseMountPoints(mountInfo: string): string[] {
 }
 
 /** etcd preallocates two write-ahead log files of 64 MB each. */
-const LOG_BYTES = 128_000_000;
+const PREALLOCATED_WAL_BYTES = 128_000_000;
 
-export function countRestoredBytes({ buckets }: Pick<SnapshotSummary, 'buckets'>): number {
+export function estimateRestoredDatabaseBytes({ buckets }: Pick<SnapshotSummary, 'buckets'>): number {
   return buckets.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
@@ -52,8 +52,8 @@ export function countRestoredBytes({ buckets }: Pick<SnapshotSummary, 'buckets'>
  *
  * @throws RecoverError `recover.host-failed`
  */
-export async function requireSpace(dataDir: string, databaseBytes: number): Promise<void> {
-  const neededBytes = 2 * databaseBytes + LOG_BYTES;
+export async function requireDiskSpaceForRestore(dataDir: string, databaseBytes: number): Promise<void> {
+  const neededBytes = 2 * databaseBytes + PREALLOCATED_WAL_BYTES;
   let folder = dataDir;
   while (!(await isFolder(folder))) folder = path.dirname(folder);
   const { bavail, bsize } = await statfs(folder);

@@ -7,7 +7,7 @@ import { type EtcdTls, parseEndpoint } from '@etcd-kloset/etcd';
 import { type HostFiles, resolveHostPath, type HostTls } from '@etcd-kloset/hosts';
 import { pollUntil } from '@etcd-kloset/timing';
 
-const ANSWER_MS = 3000;
+const RESPONSE_TIMEOUT_MS = 3000;
 /** The size limit for a member list. */
 const MAX_BYTES = 1024 * 1024;
 
@@ -22,7 +22,7 @@ interface PeerAnswer {
  *
  * @returns undefined if it does not answer, or rejects the certificate
  */
-export async function fetchPeerCluster(
+export async function fetchClusterInfoFromPeerPort(
   peerUrls: readonly string[],
   tls: EtcdTls | undefined,
 ): Promise<PeerAnswer | undefined> {
@@ -40,7 +40,8 @@ export async function waitForPeerPort(
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const isAnswering = async (): Promise<boolean> => (await fetchPeerCluster(peerUrls, tls)) !== undefined;
+  const isAnswering = async (): Promise<boolean> =>
+    (await fetchClusterInfoFromPeerPort(peerUrls, tls)) !== undefined;
   return pollUntil(isAnswering, { timeoutMs, onTimeout: () => false, signal });
 }
 
@@ -48,8 +49,8 @@ async function requestMembers(url: string, tls: EtcdTls | undefined): Promise<Pe
   const readIfPresent = async (file: string | undefined): Promise<Buffer | undefined> =>
     file === undefined ? undefined : readFile(file);
   const options = {
-    timeout: ANSWER_MS,
-    signal: AbortSignal.timeout(2 * ANSWER_MS),
+    timeout: RESPONSE_TIMEOUT_MS,
+    signal: AbortSignal.timeout(2 * RESPONSE_TIMEOUT_MS),
     agent: false,
     ca: await readIfPresent(tls?.caFile),
     cert: await readIfPresent(tls?.certFile),
@@ -73,10 +74,10 @@ async function requestMembers(url: string, tls: EtcdTls | undefined): Promise<Pe
   };
 }
 
-export async function isListening(peerUrls: readonly string[]): Promise<boolean> {
+export async function isPeerPortListening(peerUrls: readonly string[]): Promise<boolean> {
   const { host, port } = parseEndpoint(peerUrls[0]!);
   return new Promise((resolve) => {
-    const socket = connect({ host, port, timeout: ANSWER_MS });
+    const socket = connect({ host, port, timeout: RESPONSE_TIMEOUT_MS });
     const createFinishHandler = (answer: boolean) => (): void => {
       socket.destroy();
       resolve(answer);

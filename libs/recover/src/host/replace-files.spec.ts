@@ -2,7 +2,12 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type Journal } from './journal.ts';
-import { KUBELET_CONFIG, replaceFiles, restoreReplacedFiles, stageReplacements } from './replace-files.ts';
+import {
+  KUBELET_CONFIG,
+  replaceHostFilesFromBackup,
+  restoreReplacedFiles,
+  stageReplacements,
+} from './replace-files.ts';
 
 describe("replacing a host's files with those of the backup", () => {
   const journal = {
@@ -22,15 +27,15 @@ describe("replacing a host's files with those of the backup", () => {
 
   it('can be undone after a resumed recovery has repeated it', async () => {
     await stageReplacements({ root }, journal, [Buffer.from('of the backup')]);
-    await replaceFiles({ root }, journal);
-    await replaceFiles({ root }, journal);
+    await replaceHostFilesFromBackup({ root }, journal);
+    await replaceHostFilesFromBackup({ root }, journal);
     expect(await readConfig()).toBe('of the backup');
     await restoreReplacedFiles({ root }, journal);
     expect(await readConfig()).toBe('of the host');
   });
 
   it("fails and keeps the host's file if the staged file is missing", async () => {
-    await expect(replaceFiles({ root }, journal)).rejects.toThrow('lacks config.yaml');
+    await expect(replaceHostFilesFromBackup({ root }, journal)).rejects.toThrow('lacks config.yaml');
     expect(await readConfig()).toBe('of the host');
   });
 });

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { type HostFiles, resolveHostPath } from '@etcd-kloset/hosts';
 import { removeTree, syncFolder } from '@etcd-kloset/restore';
 import { STATE_FOLDER } from '../host-folders.ts';
-import { getHeldManifestPath } from './host-control.ts';
+import { getDisabledManifestPath } from './host-control.ts';
 import { type Journal } from './journal.ts';
 import { isFolder } from './member-folders.ts';
 
@@ -18,7 +18,7 @@ type Version = 'backup' | 'original';
 export const KUBELET_CONFIG = 'var/lib/kubelet/config.yaml';
 const RUNTIME_ENDPOINT = /^containerRuntimeEndpoint:.*\n/m;
 
-/** Stores the backup's files on the host. They take effect with {@link replaceFiles}. */
+/** Stores the backup's files on the host. They take effect with {@link replaceHostFilesFromBackup}. */
 export async function stageReplacements(
   files: HostFiles,
   journal: Journal,
@@ -28,15 +28,15 @@ export async function stageReplacements(
   const adaptedContents =
     configIndex === -1
       ? contents
-      : contents.with(configIndex, await keepRuntimeEndpoint(files, contents[configIndex]!));
-  await saveVersion(files, journal, 'backup', adaptedContents);
+      : contents.with(configIndex, await withCurrentRuntimeEndpoint(files, contents[configIndex]!));
+  await saveFileSetInStateFolder(files, journal, 'backup', adaptedContents);
 }
 
 /**
  * kubeadm 1.34 moves the container runtime's socket from the kubelet's flags into its configuration. The flags are not
  * restored, so the older configuration must get that setting.
  */
-async function keepRuntimeEndpoint(files: HostFiles, config: Uint8Array): Promise<Uint8Array> {
+async function withCurrentRuntimeEndpoint(files: HostFiles, config: Uint8Array): Promise<Uint8Array> {
   const currentConfig = await readIfExists(resolveHostPath(files, `/${KUBELET_CONFIG}`).here);
   const [setting] = RUNTIME_ENDPOINT.exec(currentConfig?.toString() ?? '') ?? [];
   if (setting === undefined) return config;
@@ -52,32 +52,32 @@ async function keepRuntimeEndpoint(files: HostFiles, config: Uint8Array): Promis
  * Saves the host's files and installs the backup's. The manifests must already have been moved out of the kubelet's
  * folder. It is idempotent.
  */
-export async function replaceFiles(files: HostFiles, journal: Journal): Promise<void> {
+export async function replaceHostFilesFromBackup(files: HostFiles, journal: Journal): Promise<void> {
   if (journal.replacedFiles === undefined) return;
-  if (!(await isFolder(getVersionFolder(files, journal, 'original')))) {
-    const contents = await Promise.all(listTargets(files, journal).map(readIfExists));
-    await saveVersion(files, journal, 'original', contents);
+  if (!(await isFolder(getSavedFileSetFolder(files, journal, 'original')))) {
+    const contents = await Promise.all(listPathsToReplace(files, journal).map(readIfExists));
+    await saveFileSetInStateFolder(files, journal, 'original', contents);
   }
-  await installVersion(files, journal, 'backup');
+  await installSavedFileSet(files, journal, 'backup');
 }
 
 /**
- * Undoes {@link replaceFiles}, even if that was interrupted. The manifests must already have been moved out of the
+ * Undoes {@link replaceHostFilesFromBackup}, even if that was interrupted. The manifests must already have been moved out of the
  * kubelet's folder.
  */
 export async function restoreReplacedFiles(files: HostFiles, journal: Journal): Promise<void> {
-  if (await isFolder(getVersionFolder(files, journal, 'original')))
-    await installVersion(files, journal, 'original');
+  if (await isFolder(getSavedFileSetFolder(files, journal, 'original')))
+    await installSavedFileSet(files, journal, 'original');
 }
 
-function getVersionFolder({ root }: HostFiles, { id }: Journal, version: Version): string {
+function getSavedFileSetFolder({ root }: HostFiles, { id }: Journal, version: Version): string {
   return path.join(root, STATE_FOLDER, `manifests-${id}`, version);
 }
 
-function listTargets(files: HostFiles, { host, replacedFiles = [] }: Journal): string[] {
+function listPathsToReplace(files: HostFiles, { host, replacedFiles = [] }: Journal): string[] {
   return replacedFiles.map((file) =>
     host.manifests.includes(file)
-      ? getHeldManifestPath(files, host, file)
+      ? getDisabledManifestPath(files, host, file)
       : resolveHostPath(files, file).here,
   );
 }
@@ -86,25 +86,25 @@ function listTargets(files: HostFiles, { host, replacedFiles = [] }: Journal): s
  * Saves the backup's or the host's original files in the state folder. Their folder is renamed into place, so it is
  * never incomplete.
  */
-async function saveVersion(
+async function saveFileSetInStateFolder(
   files: HostFiles,
   journal: Journal,
   version: Version,
   contents: Contents,
 ): Promise<void> {
-  const folder = getVersionFolder(files, journal, version);
-  const draft = `${folder}.new`;
-  for (const staleFolder of [draft, folder]) await removeTree(staleFolder);
-  await mkdir(draft, { recursive: true, mode: 0o700 });
+  const folder = getSavedFileSetFolder(files, journal, version);
+  const temporaryFolder = `${folder}.new`;
+  for (const staleFolder of [temporaryFolder, folder]) await removeTree(staleFolder);
+  await mkdir(temporaryFolder, { recursive: true, mode: 0o700 });
   for (const [index, file] of journal.replacedFiles!.entries())
-    await writeOrRemove(path.join(draft, path.basename(file)), contents[index]);
-  await rename(draft, folder);
+    await writeOrRemove(path.join(temporaryFolder, path.basename(file)), contents[index]);
+  await rename(temporaryFolder, folder);
   await syncFolder(path.dirname(folder));
 }
 
-async function installVersion(files: HostFiles, journal: Journal, version: Version): Promise<void> {
-  const folder = getVersionFolder(files, journal, version);
-  for (const target of listTargets(files, journal)) {
+async function installSavedFileSet(files: HostFiles, journal: Journal, version: Version): Promise<void> {
+  const folder = getSavedFileSetFolder(files, journal, version);
+  for (const target of listPathsToReplace(files, journal)) {
     const content = await readIfExists(path.join(folder, path.basename(target)));
     if (content === undefined && version === 'backup')
       throw new Error(`${folder} lacks ${path.basename(target)}`);

@@ -27,37 +27,38 @@ const MANIFESTS = /^etc\/kubernetes\/manifests\//;
  * Returns the attached files that a host should have. A host other than the one that was backed up gets only the
  * files that all hosts share.
  *
- * @param member the name of the host's member. Undefined for a blank host that replaces a lost one: it gets all
+ * @param memberName the name of the host's member. Undefined for a blank host that replaces a lost one: it gets all
  * files, and its manifests go to the folder of held manifests
  */
-export function selectAttachments(
+export function selectAttachmentsForHost(
   attachedFiles: readonly AttachedFile[],
-  member: string | undefined,
+  memberName: string | undefined,
 ): AttachedFile[] {
-  if (member === undefined) {
+  if (memberName === undefined) {
     return attachedFiles.map((file) => ({
       ...file,
       name: file.name.replace(MANIFESTS, `etc/kubernetes/${HELD_MANIFESTS_FOLDER}/`),
     }));
   }
   return (
-    areFromMemberHost(attachedFiles, member) ? attachedFiles : selectSharedHostFiles(attachedFiles)
+    areFromMemberHost(attachedFiles, memberName) ? attachedFiles : selectSharedHostFiles(attachedFiles)
   ).filter(({ name }) => !MANIFESTS.test(name));
 }
 
 /**
- * Writes the files and records them for `--undo`. @param recovery its id, or undefined if there is no journal
+ * Writes the files and records them for `--undo`. @param recoveryId its id, or undefined if there is no journal
  */
 export async function restoreAttachedFiles(
   context: Pick<HostContext, 'files' | 'report'>,
   missing: readonly AttachedFile[],
-  recovery: string | undefined,
+  recoveryId: string | undefined,
 ): Promise<void> {
   const { root } = context.files;
   const previousRecord = readRestoredFilesRecord(context.files);
-  const isSame = previousRecord !== undefined && [undefined, recovery].includes(previousRecord.recovery);
-  if (missing.length === 0 && !isSame) return;
-  const folders = new Set(isSame ? previousRecord.folders : []);
+  const isRecordOfSameRecovery =
+    previousRecord !== undefined && [undefined, recoveryId].includes(previousRecord.recovery);
+  if (missing.length === 0 && !isRecordOfSameRecovery) return;
+  const folders = new Set(isRecordOfSameRecovery ? previousRecord.folders : []);
   for (const { name } of missing) {
     for (let folder = path.dirname(name); folder !== '.'; folder = path.dirname(folder)) {
       if (!(await isFolder(path.join(root, folder)))) folders.add(folder);
@@ -70,8 +71,8 @@ export async function restoreAttachedFiles(
   }));
   // The list is written first, so that `--undo` finds the files even if this process is killed.
   const record: RestoredFilesRecord = {
-    recovery,
-    files: [...(isSame ? previousRecord.files : []), ...addedFiles],
+    recovery: recoveryId,
+    files: [...(isRecordOfSameRecovery ? previousRecord.files : []), ...addedFiles],
     folders: [...folders],
   };
   await writeStateFile(context.files, RESTORED_FILES_RECORD, `${JSON.stringify(record, undefined, 2)}\n`);
@@ -100,11 +101,11 @@ function readRestoredFilesRecord({ root }: HostFiles): RestoredFilesRecord | und
 /**
  * Returns the names of the files that a recovery has restored.
  *
- * @param recovery its id, or undefined for files that were restored without a journal
+ * @param recoveryId its id, or undefined for files that were restored without a journal
  */
-export function listRestoredFiles(files: HostFiles, recovery: string | undefined): string[] {
+export function listRestoredFiles(files: HostFiles, recoveryId: string | undefined): string[] {
   const record = readRestoredFilesRecord(files);
-  return record !== undefined && [undefined, recovery].includes(record.recovery)
+  return record !== undefined && [undefined, recoveryId].includes(record.recovery)
     ? record.files.map(({ name }) => name)
     : [];
 }
@@ -112,9 +113,9 @@ export function listRestoredFiles(files: HostFiles, recovery: string | undefined
 /** Removes the files of {@link listRestoredFiles}, except those that have changed since. */
 export async function removeRestoredFiles(
   { files, report }: Pick<HostContext, 'files' | 'report'>,
-  recovery: string | undefined,
+  recoveryId: string | undefined,
 ): Promise<void> {
-  if (listRestoredFiles(files, recovery).length === 0) return;
+  if (listRestoredFiles(files, recoveryId).length === 0) return;
   const record = readRestoredFilesRecord(files)!;
   const changedFiles = await removeRestoredHostFiles(record.files, record.folders, files.root);
   if (changedFiles.length > 0) report.note(`kept because they have changed: ${changedFiles.join(', ')}`);
@@ -125,12 +126,12 @@ export async function removeRestoredFiles(
  * Whether the files come from the host of this member, according to etcd's manifest or configuration among
  * them.
  */
-function areFromMemberHost(files: readonly AttachedFile[], member: string): boolean {
+function areFromMemberHost(files: readonly AttachedFile[], memberName: string): boolean {
   return files.some(
     ({ name, bytes }) =>
       /etcd/.test(name) &&
       /\.(ya?ml|env|service)$|default\/etcd$/.test(name) &&
-      new RegExp(`(--name[= ]|\\bname: *|ETCD_NAME=)["']?${escapeRegExp(member)}["']?\\s`).test(
+      new RegExp(`(--name[= ]|\\bname: *|ETCD_NAME=)["']?${escapeRegExp(memberName)}["']?\\s`).test(
         Buffer.from(bytes).toString('utf8'),
       ),
   );

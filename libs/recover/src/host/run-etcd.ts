@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { surviveHangup } from '@etcd-kloset/snapshot-io';
+import { getNohupSpawnOptions } from '@etcd-kloset/snapshot-io';
 import { removeTree } from '@etcd-kloset/restore';
 
 /** etcd logs this when it has applied its whole log. */
@@ -39,7 +39,7 @@ export async function runEtcdUntilReady(
     env,
     cwd,
     timeout: TIMEOUT_MS,
-    ...surviveHangup(),
+    ...getNohupSpawnOptions(),
   });
   const terminateChild = (): void => void child.kill('SIGTERM');
   signal.addEventListener('abort', terminateChild, { once: true });

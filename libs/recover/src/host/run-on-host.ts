@@ -16,11 +16,11 @@ export interface ProgramResult {
 /** Runs a program from the host's PATH. A failure is returned, not thrown. @throws the signal's reason */
 export async function runOnHost(
   program: string,
-  words: readonly string[],
+  args: readonly string[],
   signal?: AbortSignal,
 ): Promise<ProgramResult> {
   const result = await new Promise<ProgramResult>((resolve) => {
-    execFile(program, words, (error, stdout, stderr) => {
+    execFile(program, args, (error, stdout, stderr) => {
       resolve({ ok: error === null, stdout, stderr: (stderr || (error?.message ?? '')).trim().slice(-500) });
     });
   });

@@ -36,7 +36,7 @@ const HOST_SPECIFIC_FILES =
 const FILES_WITH_HOST_IDENTITY = /manifests\/|^etc\/kubernetes\/[^/]+\.conf$|^var\/lib\/kubelet\//;
 
 /** Returns the member that a host would have with these files, without writing anything to the host. */
-export async function findMemberInFiles(
+export async function detectMemberFromAttachedFiles(
   files: readonly AttachedFile[],
 ): Promise<RecoverableMember | undefined> {
   const root = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-host-'));
@@ -49,8 +49,8 @@ export async function findMemberInFiles(
         /manifests\/|^var\/lib\/kubelet\/[^/]+$/.test(name) ? bytes : '',
       );
     }
-    const { member, missing: missingFiles } = await detectEtcdMember({ root });
-    return member === undefined || missingFiles.length > 0 ? undefined : (member as RecoverableMember);
+    const { member, missing: missingSettings } = await detectEtcdMember({ root });
+    return member === undefined || missingSettings.length > 0 ? undefined : (member as RecoverableMember);
   } finally {
     await removeTree(root);
   }
@@ -60,10 +60,10 @@ export async function findMemberInFiles(
 export function adaptFilesToNewHost(
   files: readonly AttachedFile[],
   oldIdentity: HostIdentity,
-  next: HostIdentity,
+  newIdentity: HostIdentity,
 ): { readonly files: AttachedFile[]; readonly setup: NewHostSetup } {
-  const address = new RegExp(`(?<![\\w.])${escapeRegExp(oldIdentity.address)}(?![\\w.])`, 'g');
-  const name = new RegExp(
+  const oldAddressPattern = new RegExp(`(?<![\\w.])${escapeRegExp(oldIdentity.address)}(?![\\w.])`, 'g');
+  const oldNameFlagPattern = new RegExp(
     `(--(?:name|hostname-override)=|--initial-cluster=(?:\\S*,)?)${escapeRegExp(oldIdentity.name)}(?![\\w.-])`,
     'g',
   );
@@ -71,8 +71,8 @@ export function adaptFilesToNewHost(
     Buffer.from(
       Buffer.from(bytes)
         .toString()
-        .replace(address, () => next.address)
-        .replace(name, (_, flag: string) => `${flag}${next.name}`),
+        .replace(oldAddressPattern, () => newIdentity.address)
+        .replace(oldNameFlagPattern, (_, flag: string) => `${flag}${newIdentity.name}`),
     );
   const certificate = files.find((file) => file.name === 'etc/kubernetes/pki/apiserver.crt');
   const sans = certificate && new X509Certificate(certificate.bytes).subjectAltName;
@@ -86,7 +86,7 @@ export function adaptFilesToNewHost(
           : file,
       ),
     setup: {
-      ...next,
+      ...newIdentity,
       certSans: certSans.filter((san) => san !== oldIdentity.name && san !== oldIdentity.address),
     },
   };
@@ -110,7 +110,7 @@ export async function issueHostCertificates(
 const REGISTRATION_MS = 300_000;
 
 /** Labels and taints the new node, and turns on certificate rotation. Both need the kubelet to have registered. */
-export async function finishNewNode(
+export async function finalizeNewControlPlaneNode(
   { files, signal, report }: HostContext,
   setup: NewHostSetup,
 ): Promise<void> {
@@ -118,11 +118,11 @@ export async function finishNewNode(
   const deadline = Date.now() + REGISTRATION_MS;
   report.waitingFor('the kubelet has not registered its node yet');
   for (const phase of ['mark-control-plane', 'kubelet-finalize all']) {
-    const words = ['init', 'phase', ...phase.split(' '), '--config', config];
-    await pollUntil(async () => (await runOnHost('kubeadm', words, signal)).ok, {
+    const args = ['init', 'phase', ...phase.split(' '), '--config', config];
+    await pollUntil(async () => (await runOnHost('kubeadm', args, signal)).ok, {
       intervalMs: 2000,
       timeoutMs: deadline - Date.now(),
-      onTimeout: () => report.warn(`when the node has registered, run: kubeadm ${words.join(' ')}`),
+      onTimeout: () => report.warn(`when the node has registered, run: kubeadm ${args.join(' ')}`),
       signal,
     });
   }
@@ -159,10 +159,10 @@ async function writeKubeadmConfig(
   );
 }
 
-async function runKubeadm(words: readonly string[], signal: AbortSignal): Promise<string> {
-  const { ok, stdout, stderr } = await runOnHost('kubeadm', words, signal);
+async function runKubeadm(args: readonly string[], signal: AbortSignal): Promise<string> {
+  const { ok, stdout, stderr } = await runOnHost('kubeadm', args, signal);
   if (ok) return stdout;
-  throw new RecoverError('recover.host-failed', `kubeadm ${words.join(' ')} failed: ${stderr}`, {
+  throw new RecoverError('recover.host-failed', `kubeadm ${args.join(' ')} failed: ${stderr}`, {
     advice: 'Remove the cause, then run the same command again.',
   });
 }

@@ -11,7 +11,7 @@ import {
 } from '@etcd-kloset/restore';
 import { type HostContext } from '../host-context.ts';
 import { type Journal, type NewClusterOptions } from './journal.ts';
-import { listMemberFolders, isFolder, type RecoverableMember } from './member-folders.ts';
+import { listDataAndWalFolders, isFolder, type RecoverableMember } from './member-folders.ts';
 
 /**
  * Restores a database file into the subfolder `name` of etcd's data directory and of its WAL directory, replacing what
@@ -43,7 +43,7 @@ async function prepareRestoreFolders(
   member: RecoverableMember,
   name: string,
 ): Promise<{ dataDir: string; walDir: string | undefined; name: string }> {
-  const folders = listMemberFolders(files, member);
+  const folders = listDataAndWalFolders(files, member);
   for (const folder of folders) await makeFolder(folder, member);
   const [dataDir, walDir] = folders.map((folder) => path.join(folder, name));
   for (const folder of folders) await removePartialRestore(folder, name);

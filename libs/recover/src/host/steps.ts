@@ -1,7 +1,7 @@
 /* The steps that change a host's etcd. Each is idempotent, and the journal records its name after it has finished. */
 import path from 'node:path';
 import { type HostContext } from '../host-context.ts';
-import { checkMember, checkRestoredMember } from './check-member.ts';
+import { checkMemberRecoveredHostByHost, checkMemberStartedWithOthers } from './check-member.ts';
 import {
   hasMemberFolder,
   startControlPlanePods,
@@ -12,12 +12,12 @@ import { createHostProbes } from './host-probes.ts';
 import { type Journal, writeJournal, writePlanFile } from './journal.ts';
 import {
   isFolder,
-  listMemberFolders,
-  moveIntoSubfolder,
-  moveOutOfSubfolder,
+  listDataAndWalFolders,
+  moveEtcdFilesIntoSubfolder,
+  moveEtcdFilesOutOfSubfolder,
   getRecoveryFolderNames,
 } from './member-folders.ts';
-import { replaceFiles, restoreReplacedFiles } from './replace-files.ts';
+import { replaceHostFilesFromBackup, restoreReplacedFiles } from './replace-files.ts';
 import { removeRestoredFiles } from './restore-attachments.ts';
 import { runsOnHostItself } from './run-on-host.ts';
 import { waitForApiServer } from './wait-for-api-server.ts';
@@ -39,7 +39,8 @@ async function stop(context: HostContext, { journal }: StepRequest<string>): Pro
 
 /** The WAL directory is moved first: an etcd that finds a database without a log would create a new log. */
 async function moveIntoPlace({ files }: HostContext, { host }: Journal, subfolder: string): Promise<void> {
-  for (const folder of listMemberFolders(files, host).reverse()) await moveOutOfSubfolder(folder, subfolder);
+  for (const folder of listDataAndWalFolders(files, host).reverse())
+    await moveEtcdFilesOutOfSubfolder(folder, subfolder);
 }
 
 const RECOVERY_STEPS = {
@@ -49,8 +50,8 @@ const RECOVERY_STEPS = {
     await stop(context, request);
     const { before: preRecoveryFolder } = getRecoveryFolderNames(request.journal.id);
     let hadData = false;
-    for (const folder of listMemberFolders(context.files, request.journal.host)) {
-      await moveIntoSubfolder(folder, preRecoveryFolder);
+    for (const folder of listDataAndWalFolders(context.files, request.journal.host)) {
+      await moveEtcdFilesIntoSubfolder(folder, preRecoveryFolder);
       hadData ||= await isFolder(path.join(folder, preRecoveryFolder));
     }
     return { hadData };
@@ -58,7 +59,7 @@ const RECOVERY_STEPS = {
   place: async (context, request): Promise<undefined> => {
     await stop(context, request);
     await moveIntoPlace(context, request.journal, getRecoveryFolderNames(request.journal.id).ready);
-    await replaceFiles(context.files, request.journal);
+    await replaceHostFilesFromBackup(context.files, request.journal);
   },
   start: async (context, { journal }): Promise<undefined> => {
     // The plan file is written first, so that the operator can start on the next host while this one waits.
@@ -66,7 +67,7 @@ const RECOVERY_STEPS = {
     await startEtcd({ ...context, member: journal.host });
   },
   check: (context, { journal, isHostByHost }) =>
-    (isHostByHost === true ? checkMember : checkRestoredMember)(context, journal),
+    (isHostByHost === true ? checkMemberRecoveredHostByHost : checkMemberStartedWithOthers)(context, journal),
   clients: async (context, { journal }): Promise<undefined> => {
     await startControlPlanePods({ files: context.files, member: journal.host }, async () => {
       // Without a quorum, the API server stays unhealthy until more hosts are recovered.
@@ -86,8 +87,8 @@ const UNDO_STEPS = {
     // An interrupted recovery may not have moved the old data yet.
     if (!completedSteps.includes('aside')) return;
     await stop(context, request);
-    for (const folder of listMemberFolders(context.files, host))
-      await moveIntoSubfolder(folder, getRecoveryFolderNames(id).undone);
+    for (const folder of listDataAndWalFolders(context.files, host))
+      await moveEtcdFilesIntoSubfolder(folder, getRecoveryFolderNames(id).undone);
   },
   place: async (context, request): Promise<undefined> => {
     const { journal } = request;
@@ -115,23 +116,23 @@ export type RecoveryStep = keyof typeof RECOVERY_STEPS;
 export type UndoStep = keyof typeof UNDO_STEPS;
 
 export function runRecoveryStep(context: HostContext, request: StepRequest<RecoveryStep>): Promise<Journal> {
-  return runOnce(context, request, RECOVERY_STEPS[request.step], 'done');
+  return runAndJournalStepUnlessDone(context, request, RECOVERY_STEPS[request.step], 'done');
 }
 
 export function runUndoStep(context: HostContext, request: StepRequest<UndoStep>): Promise<Journal> {
-  return runOnce(context, request, UNDO_STEPS[request.step], 'undone');
+  return runAndJournalStepUnlessDone(context, request, UNDO_STEPS[request.step], 'undone');
 }
 
-async function runOnce(
+async function runAndJournalStepUnlessDone(
   context: HostContext,
   request: StepRequest<string>,
   act: Step,
-  list: 'done' | 'undone',
+  journalField: 'done' | 'undone',
 ): Promise<Journal> {
   const { journal, step } = request;
-  const finishedSteps = journal[list] ?? [];
+  const finishedSteps = journal[journalField] ?? [];
   if (finishedSteps.includes(step)) return journal;
   context.signal.throwIfAborted();
   const changes = await act(context, request);
-  return writeJournal(context.files, { ...journal, ...changes, [list]: [...finishedSteps, step] });
+  return writeJournal(context.files, { ...journal, ...changes, [journalField]: [...finishedSteps, step] });
 }

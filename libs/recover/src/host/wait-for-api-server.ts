@@ -16,11 +16,16 @@ export async function waitForApiServer(
 ): Promise<void> {
   const server = (await probes.findKubernetes())?.local;
   if (server === undefined) return;
-  const isOver = async (): Promise<boolean> => {
+  const isHealthyOrUnauthorized = async (): Promise<boolean> => {
     const { ok, text } = await probes.getFromApiServer({ server, path: '/healthz' });
     if (!ok) report.waitingFor(`the API server is not healthy yet: ${text}`);
     // Also stop waiting on HTTP 401, because the certificate in the admin kubeconfig may have expired.
     return ok || text.startsWith('HTTP 401');
   };
-  await pollUntil(isOver, { intervalMs: POLL_MS, timeoutMs, onTimeout: () => undefined, signal });
+  await pollUntil(isHealthyOrUnauthorized, {
+    intervalMs: POLL_MS,
+    timeoutMs,
+    onTimeout: () => undefined,
+    signal,
+  });
 }

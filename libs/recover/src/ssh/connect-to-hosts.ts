@@ -2,7 +2,7 @@ import { formatNameList, isKlosetError } from '@etcd-kloset/errors';
 import { RecoverError } from '../errors.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type ConnectOptions, SshConnection } from './connection.ts';
-import { createProgramFinder } from './program-archive.ts';
+import { createProgramArchiveProvider } from './program-archive.ts';
 
 export interface UnreachableHost {
   readonly name: string;
@@ -36,7 +36,7 @@ export async function withSshHosts<Operations extends object, Result>(
 ): Promise<Result> {
   const connections = new Map<string, SshConnection<Operations>>();
   const failures = new Map<string, string>();
-  const findProgram = createProgramFinder(programArchive);
+  const findProgram = createProgramArchiveProvider(programArchive);
   const connectToHost = async (name: string, mayPrompt: boolean): Promise<void> => {
     try {
       connections.set(name, await SshConnection.open(name, { ...options, findProgram, mayPrompt }));

@@ -1,6 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { KlosetError, shellCommand } from '@etcd-kloset/errors';
-import { surviveHangup } from '@etcd-kloset/snapshot-io';
+import { getNohupSpawnOptions } from '@etcd-kloset/snapshot-io';
 import { RecoverError } from '../errors.ts';
 import { type HostReport } from '../host-context.ts';
 import { type WaitNotices } from '../wait-notices.ts';
@@ -32,8 +32,7 @@ export interface ConnectOptions {
 
 /**
  * The only ssh options that are overridden. All others come from the operator's ssh configuration. A terminal would
- * corrupt the binary protocol, and ssh
- * refuses a command if the configuration names one too.
+ * corrupt the binary protocol, and ssh refuses a command if the configuration names one too.
  */
 const SSH_OPTIONS = [
   '-T',
@@ -67,10 +66,10 @@ export class SshConnection<Operations extends object> {
   private constructor(name: string, options: ConnectOptions) {
     this.name = name;
     this.#options = options;
-    const batch = options.mayPrompt ? [] : ['-o', 'BatchMode=yes'];
-    this.#ssh = spawn('ssh', [...SSH_OPTIONS, ...batch, '--', name, ROOT_SHELL], {
+    const batchModeArgs = options.mayPrompt ? [] : ['-o', 'BatchMode=yes'];
+    this.#ssh = spawn('ssh', [...SSH_OPTIONS, ...batchModeArgs, '--', name, ROOT_SHELL], {
       signal: options.signal,
-      ...surviveHangup(),
+      ...getNohupSpawnOptions(),
     });
     this.#ssh.stderr
       .setEncoding('utf8')
@@ -98,7 +97,7 @@ export class SshConnection<Operations extends object> {
       connection.#ssh.kill();
       throw error;
     }
-    void connection.#receive();
+    void connection.#receiveRepliesUntilClosed();
     return connection;
   }
 
@@ -114,7 +113,7 @@ export class SshConnection<Operations extends object> {
     const { agentCommand, findProgram, hostRoot, mayPrompt, report, waits } = this.#options;
     const sendInput = (input: string | Uint8Array, advice: string): Promise<string> => {
       this.#ssh.stdin.write(typeof input === 'string' ? `${input}\n` : input);
-      return this.#readAnswer(advice);
+      return this.#readHandshakeAnswer(advice);
     };
     const login = sendInput(
       `echo "${MARKER}$(uname -sm)"`,
@@ -129,7 +128,7 @@ export class SshConnection<Operations extends object> {
       hostRoot,
     );
     const folder = await waits.waitFor(name, installation, 'copying the program');
-    const agent = shellCommand([
+    const agentCommandLine = shellCommand([
       `${folder}/lib/node`,
       `${folder}/lib/etcd-kloset.js`,
       agentCommand,
@@ -137,9 +136,10 @@ export class SshConnection<Operations extends object> {
       hostRoot,
     ]);
     // The PATH of sudo or of a shell without a login can lack kubeadm and ctr.
-    const start = `PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; unset NODE_OPTIONS; exec ${agent}`;
+    const startAgentScript = `PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; unset NODE_OPTIONS; exec ${agentCommandLine}`;
     if (
-      (await waits.waitFor(name, sendInput(start, USE_RELEASE_ARCHIVE))) !== `${AGENT_GREETING} ${PROTOCOL}`
+      (await waits.waitFor(name, sendInput(startAgentScript, USE_RELEASE_ARCHIVE))) !==
+      `${AGENT_GREETING} ${PROTOCOL}`
     ) {
       throw new RecoverError(
         'recover.no-tool',
@@ -151,17 +151,17 @@ export class SshConnection<Operations extends object> {
     }
   }
 
-  async #readAnswer(advice: string): Promise<string> {
+  async #readHandshakeAnswer(advice: string): Promise<string> {
     for (let line; (line = await this.#reader.readLine()) !== undefined;) {
       if (line.includes(MARKER)) return line.slice(line.indexOf(MARKER) + MARKER.length);
     }
     const code = await this.#exitCode;
     this.#options.signal.throwIfAborted();
-    if (code === SSH_FAILED) throw new RecoverError('recover.unreachable', this.#getLastError());
-    throw new RecoverError('recover.host-failed', `${this.name}: ${this.#getLastError()}`, { advice });
+    if (code === SSH_FAILED) throw new RecoverError('recover.unreachable', this.#getLastStderrLines());
+    throw new RecoverError('recover.host-failed', `${this.name}: ${this.#getLastStderrLines()}`, { advice });
   }
 
-  #getLastError(): string {
+  #getLastStderrLines(): string {
     return this.#stderr.trim().split(/\r?\n/).slice(-2).join(' ') || 'the session ended';
   }
 
@@ -177,24 +177,25 @@ export class SshConnection<Operations extends object> {
     for (const part of encodeFrame(request)) this.#ssh.stdin.write(part);
   }
 
-  async #receive(): Promise<void> {
-    const pings = setInterval(() => this.#send({ ping: true }), PING_MS);
+  async #receiveRepliesUntilClosed(): Promise<void> {
+    const pingTimer = setInterval(() => this.#send({ ping: true }), PING_MS);
     try {
-      for (let reply; (reply = await this.#reader.readFrame()) !== undefined;) this.#handle(reply as Reply);
+      for (let reply; (reply = await this.#reader.readFrame()) !== undefined;)
+        this.#handleReply(reply as Reply);
     } catch (error) {
       this.#stderr += `\n${String(error)}`;
       this.#ssh.kill();
     }
-    clearInterval(pings);
+    clearInterval(pingTimer);
     await this.#exitCode;
     this.#connectionError = new RecoverError(
       'recover.connection-lost',
-      `lost the connection to ${this.name}: ${this.#getLastError()}`,
+      `lost the connection to ${this.name}: ${this.#getLastStderrLines()}`,
     );
     for (const call of this.#calls.values()) call.reject(this.#connectionError);
   }
 
-  #handle(reply: Reply): void {
+  #handleReply(reply: Reply): void {
     if ('report' in reply) {
       const { report, waits } = this.#options;
       if (reply.report === 'waitingFor') waits.describeWait(this.name, reply.text);

@@ -29,11 +29,11 @@ export async function installProgram(
   hostRoot: string,
 ): Promise<string> {
   const neededBytes = PROGRAM_BYTES + RESERVED_BYTES;
-  const obstacles: string[] = [];
+  const folderProblems: string[] = [];
   for (const parent of PROGRAM_FOLDERS.map((folder) => path.posix.join(hostRoot, folder))) {
     const folder = path.posix.join(parent, 'program', program.digest);
     const answer = await shell.send(
-      formatProbe(parent, folder),
+      buildFolderProbeScript(parent, folder),
       'Make sure that sh, df and awk are installed.',
     );
     if (answer === 'installed') return folder;
@@ -42,13 +42,13 @@ export async function installProgram(
       await copyProgram(shell, program, folder);
       return folder;
     }
-    obstacles.push(
+    folderProblems.push(
       `${parent} ${Number.isNaN(freeBytes) ? answer : `has only ${formatBytes(freeBytes)} free`}`,
     );
   }
   throw new RecoverError(
     'recover.host-failed',
-    `${shell.name}: cannot copy the program: ${obstacles.join(', and ')}`,
+    `${shell.name}: cannot copy the program: ${folderProblems.join(', and ')}`,
     {
       advice: `One of these folders needs ${formatBytes(neededBytes)} of free space on a writable file system without noexec. Do not delete etcd's data to make space.`,
     },
@@ -56,19 +56,19 @@ export async function installProgram(
 }
 
 /** Returns a shell script that prints `installed`, the free space in kB, or why the folder cannot be used. */
-function formatProbe(parentPath: string, folderPath: string): string {
+function buildFolderProbeScript(parentPath: string, folderPath: string): string {
   const [parent, folder] = [shellCommand([parentPath]), shellCommand([folderPath])];
   const probe = `${parent}/probe-$$`;
   return [
     `if ! { mkdir -p -m 700 ${parent} && touch ${probe} && chmod 700 ${probe}; } 2>/dev/null; then answer='is not writable'`,
     `elif ! ${probe} 2>/dev/null; then answer='is mounted with noexec'`,
-    `elif ${formatIsComplete(folder)}; then answer=installed`,
+    `elif ${buildIsInstalledShellTest(folder)}; then answer=installed`,
     `else answer=$(df -Pk ${parent} | awk 'NR == 2 { print $4 }'); fi`,
     `rm -f ${probe}; rmdir ${parent} 2>/dev/null; echo "${MARKER}$answer"`,
   ].join('; ');
 }
 
-function formatIsComplete(folder: string): string {
+function buildIsInstalledShellTest(folder: string): string {
   return `{ [ -x ${folder}/lib/node ] && [ -f ${folder}/lib/etcd-kloset.js ]; }`;
 }
 
@@ -83,15 +83,15 @@ async function copyProgram(
 ): Promise<void> {
   const programsPath = path.posix.dirname(folderPath);
   const [programs, folder] = [shellCommand([programsPath]), shellCommand([folderPath])];
-  const draft = `${programs}/new-$$`;
+  const temporaryFolder = `${programs}/new-$$`;
   const advice = 'Make sure that tar and gzip are installed.';
   note(`${name}: copying the program to ${programsPath}`);
   const bytes = await program.read();
-  const unpack = `head -c ${bytes.length} | tar -xzf - -C ${draft} --no-same-owner --strip-components=1`;
-  const removeUnused = `for each in ${programs}/*; do case $each in ${programs}/new-*) kill -0 "\${each##*-}" 2>/dev/null ;; ${folder}) ${formatIsComplete(folder)} ;; *) false ;; esac || rm -rf "$each"; done`;
-  const publish = `{ [ -d ${folder} ] || mv ${draft} ${folder}; } && rm -rf ${draft}`;
-  const install = `${removeUnused} && mkdir -p ${draft} && echo ${MARKER}send && ${unpack} && sync -f ${draft} && ${publish}`;
-  const discard = `rm -rf ${draft}; rmdir ${programs} 2>/dev/null`;
+  const unpack = `head -c ${bytes.length} | tar -xzf - -C ${temporaryFolder} --no-same-owner --strip-components=1`;
+  const removeUnused = `for each in ${programs}/*; do case $each in ${programs}/new-*) kill -0 "\${each##*-}" 2>/dev/null ;; ${folder}) ${buildIsInstalledShellTest(folder)} ;; *) false ;; esac || rm -rf "$each"; done`;
+  const publish = `{ [ -d ${folder} ] || mv ${temporaryFolder} ${folder}; } && rm -rf ${temporaryFolder}`;
+  const install = `${removeUnused} && mkdir -p ${temporaryFolder} && echo ${MARKER}send && ${unpack} && sync -f ${temporaryFolder} && ${publish}`;
+  const discard = `rm -rf ${temporaryFolder}; rmdir ${programs} 2>/dev/null`;
   await send(
     `mask=$(umask); umask 077; ${install} && umask $mask && echo ${MARKER}done || { ${discard}; exit 1; }`,
     advice,

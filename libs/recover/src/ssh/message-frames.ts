@@ -68,7 +68,7 @@ export class FrameReader {
     for (;;) {
       const end = Buffer.concat(this.#parts).indexOf('\n');
       if (end >= 0) return (await this.#readBytes(end + 1))!.toString().trimEnd();
-      if (!(await this.#fill())) return undefined;
+      if (!(await this.#tryBufferNextPart())) return undefined;
     }
   }
 
@@ -91,14 +91,14 @@ export class FrameReader {
   }
 
   async #readBytes(length: number): Promise<Buffer | undefined> {
-    while (this.#buffered < length) if (!(await this.#fill())) return undefined;
+    while (this.#buffered < length) if (!(await this.#tryBufferNextPart())) return undefined;
     const bufferedBytes = this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts);
     this.#parts = [bufferedBytes.subarray(length)];
     this.#buffered -= length;
     return bufferedBytes.subarray(0, length);
   }
 
-  async #fill(): Promise<boolean> {
+  async #tryBufferNextPart(): Promise<boolean> {
     const nextPart = await this.#source.next();
     if (nextPart.done === true) return false;
     this.#parts.push(nextPart.value);

@@ -31,12 +31,12 @@ export const USE_RELEASE_ARCHIVE =
   "Give the release archive for the hosts' platform with --ssh-program FILE (`npm run bundle` makes it).";
 
 /** @param givenPath the value of `--ssh-program` */
-export function createProgramFinder(givenPath: string | undefined): FindProgram {
+export function createProgramArchiveProvider(givenPath: string | undefined): FindProgram {
   let archive: Promise<ProgramArchive> | undefined;
   return (platform) => {
     if (givenPath !== undefined) return (archive ??= readArchive(givenPath));
     const ownPlatform = `${process.platform}-${process.arch}`;
-    if (PLATFORMS[platform] === ownPlatform) return (archive ??= describeOwnProgram());
+    if (PLATFORMS[platform] === ownPlatform) return (archive ??= prepareRunningProgramArchive());
     const message = `this program is built for ${ownPlatform}, but the host is ${platform}`;
     return Promise.reject(new RecoverError('recover.no-tool', message, { advice: USE_RELEASE_ARCHIVE }));
   };
@@ -80,7 +80,7 @@ export async function listOwnProgramFiles(): Promise<Map<string, string>> {
   return files;
 }
 
-async function describeOwnProgram(): Promise<ProgramArchive> {
+async function prepareRunningProgramArchive(): Promise<ProgramArchive> {
   const files = await listOwnProgramFiles();
   const scripts = [...files].filter(([name]) => name.endsWith('.js')).map(([, file]) => readFile(file));
   let archivePromise: Promise<Buffer> | undefined;

@@ -11,7 +11,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type AttachedFile, requireSafeName } from './read-attachments.ts';
-import { requireNoConflicts, writeAttachments } from './write-attachments.ts';
+import { requireAttachmentPathsFree, writeAttachments } from './write-attachments.ts';
 
 const file = (name: string, mode = 0o600): AttachedFile => ({
   name,
@@ -86,10 +86,10 @@ describe('writeAttachments', () => {
 
   it('reports a file in the place of a folder', async () => {
     writeFileSync(path.join(folder, 'pki'), 'a file');
-    await expect(requireNoConflicts([file('pki/x')], folder)).rejects.toMatchObject({
+    await expect(requireAttachmentPathsFree([file('pki/x')], folder)).rejects.toMatchObject({
       code: 'restore.attachment-exists',
     });
-    await expect(requireNoConflicts([file('a')], path.join(folder, 'pki'))).rejects.toMatchObject({
+    await expect(requireAttachmentPathsFree([file('a')], path.join(folder, 'pki'))).rejects.toMatchObject({
       code: 'restore.attachments-failed',
     });
   });

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
-import { decodeBlocksPayload, decryptForOwner, rowMismatchError } from '@etcd-kloset/kloset';
+import { decodeBlocksPayload, decryptOwnerOnlyAttachment, rowMismatchError } from '@etcd-kloset/kloset';
 import {
   createChunkOpener,
-  isSafeName,
+  isSafeAttachmentName,
   MAX_ATTACHED_BYTES,
   type OpenedSnapshot,
   SnapshotOperationError,
@@ -41,7 +41,7 @@ export async function readAttachments(
     const openChunk = createChunkOpener(snapshot, threads);
     const files: AttachedFile[] = [];
     let bytesRead = 0;
-    const chargeSizeLimit = (bytes: number): void => {
+    const countBytesAgainstLimit = (bytes: number): void => {
       bytesRead += bytes;
       if (bytesRead > MAX_ATTACHED_BYTES)
         throw badAttachmentError(
@@ -59,7 +59,7 @@ export async function readAttachments(
         const [block, ...extraBlocks] = decodeBlocksPayload(index, values);
         if (block === undefined || extraBlocks.length > 0 || block.number !== parts.length)
           throw rowMismatchError(digest, 0);
-        chargeSizeLimit(block.bytes.length);
+        countBytesAgainstLimit(block.bytes.length);
         parts.push(block.bytes);
       }
       const bytes = Buffer.concat(parts);
@@ -68,8 +68,9 @@ export async function readAttachments(
           `the attachment ${JSON.stringify(name)} does not match its recorded size or checksum`,
         );
       }
-      const plaintext = encrypted === true ? decryptForOwner(cluster.ring, cluster.id, bytes, name) : bytes;
-      chargeSizeLimit(plaintext.length - bytes.length);
+      const plaintext =
+        encrypted === true ? decryptOwnerOnlyAttachment(cluster.ring, cluster.id, bytes, name) : bytes;
+      countBytesAgainstLimit(plaintext.length - bytes.length);
       files.push({ name, mode: mode & 0o777, bytes: plaintext, wholePath, linkTo });
     }
     return files;
@@ -83,7 +84,7 @@ export async function readAttachments(
  * record.
  */
 export function requireSafeName(name: string, where: 'below' | 'beside' = 'below'): void {
-  if (!isSafeName(name) || (where === 'beside' && name.includes('/'))) {
+  if (!isSafeAttachmentName(name) || (where === 'beside' && name.includes('/'))) {
     throw badAttachmentError(`the attachment name ${JSON.stringify(name)} is not a safe relative path`);
   }
 }

@@ -34,10 +34,11 @@ export async function compareAttachmentsWithHost(
 ): Promise<HostFiles> {
   const hostFiles: HostFiles = { missing: [], different: [], present: [], elsewhere: [] };
   for (const file of files.filter(({ wholePath }) => wholePath === true)) {
-    const onHost = isInPresetLocation(file) ? await readHostFile(root, file.name) : 'elsewhere';
-    if (onHost === 'elsewhere') hostFiles.elsewhere.push(file.name);
-    else if (onHost === 'nothing') hostFiles.missing.push(file);
-    else if (onHost !== 'no file' && onHost.equals(file.bytes)) hostFiles.present.push(file.name);
+    const hostContentOrStatus = isInPresetLocation(file) ? await readHostFile(root, file.name) : 'elsewhere';
+    if (hostContentOrStatus === 'elsewhere') hostFiles.elsewhere.push(file.name);
+    else if (hostContentOrStatus === 'nothing') hostFiles.missing.push(file);
+    else if (hostContentOrStatus !== 'no file' && hostContentOrStatus.equals(file.bytes))
+      hostFiles.present.push(file.name);
     else hostFiles.different.push(file.name);
   }
   return hostFiles;
@@ -93,11 +94,11 @@ export async function restoreHostFiles(files: readonly AttachedFile[], root: str
     const folder = path.posix.dirname(file.name);
     try {
       await makeFolders(root, folder, files);
-      if (await putFile(file, root, resolveHostPath({ root }, folder).here)) {
+      if (await writeHostFileAndSymlink(file, root, resolveHostPath({ root }, folder).here)) {
         writtenPaths.push(path.join(path.resolve(root), file.name));
       }
     } catch (error) {
-      throw writeError(path.join(root, file.name), error);
+      throw toAttachmentWriteError(path.join(root, file.name), error);
     }
   }
   return writtenPaths;
@@ -105,7 +106,7 @@ export async function restoreHostFiles(files: readonly AttachedFile[], root: str
 
 const isNotManifest = ({ name }: AttachedFile): boolean => !name.includes('/manifests/');
 
-async function putFile(file: AttachedFile, root: string, folder: string): Promise<boolean> {
+async function writeHostFileAndSymlink(file: AttachedFile, root: string, folder: string): Promise<boolean> {
   const hostPath = resolveHostPath({ root }, file.name).here;
   const name = path.join(folder, path.posix.basename(file.name));
   // If a dangling symbolic link already has this name, write the file to its target.
@@ -121,8 +122,8 @@ async function putFile(file: AttachedFile, root: string, folder: string): Promis
 async function writeNewFileAtomically(file: string, { bytes, mode }: AttachedFile): Promise<boolean> {
   const folder = path.dirname(file);
   // The kubelet ignores files whose names start with a dot.
-  const draft = path.join(folder, `.etcd-kloset-${randomBytes(8).toString('hex')}`);
-  const handle = await open(draft, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, 0o600);
+  const temporaryFile = path.join(folder, `.etcd-kloset-${randomBytes(8).toString('hex')}`);
+  const handle = await open(temporaryFile, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, 0o600);
   try {
     try {
       await handle.writeFile(bytes);
@@ -132,12 +133,12 @@ async function writeNewFileAtomically(file: string, { bytes, mode }: AttachedFil
       await handle.close();
     }
     // Unlike a rename, a hard link never replaces an existing file.
-    await link(draft, file);
+    await link(temporaryFile, file);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
     throw error;
   } finally {
-    await unlink(draft);
+    await unlink(temporaryFile);
   }
   await syncFolder(folder);
   return true;
@@ -162,11 +163,11 @@ async function makeFolders(root: string, folder: string, files: readonly Attache
  */
 function chooseFolderMode(folder: string, files: readonly AttachedFile[]): number {
   const filesInFolder = files.filter(({ name }) => name.startsWith(`${folder}/`));
-  const hasFiles = filesInFolder.some(({ name }) => !name.slice(folder.length + 1).includes('/'));
-  return hasFiles && filesInFolder.every(({ mode }) => (mode & 0o004) === 0) ? 0o700 : 0o755;
+  const hasDirectChildFiles = filesInFolder.some(({ name }) => !name.slice(folder.length + 1).includes('/'));
+  return hasDirectChildFiles && filesInFolder.every(({ mode }) => (mode & 0o004) === 0) ? 0o700 : 0o755;
 }
 
-function writeError(file: string, error: unknown): unknown {
+function toAttachmentWriteError(file: string, error: unknown): unknown {
   if (error instanceof SnapshotOperationError) return error;
   const code = (error as NodeJS.ErrnoException).code ?? 'unknown error';
   return new SnapshotOperationError('restore.attachments-failed', `${file} cannot be written (${code})`, {

@@ -10,15 +10,15 @@ const FOLDER = 'etc/kubernetes/';
  * there are none.
  */
 export async function buildStaticPodArchive(files: readonly AttachedFile[]): Promise<Buffer | undefined> {
-  const pods = files.filter(
+  const staticPodFiles = files.filter(
     ({ name, wholePath }) => wholePath === true && name.startsWith(`${FOLDER}static-pod-resources/`),
   );
-  if (pods.length === 0) return undefined;
+  if (staticPodFiles.length === 0) return undefined;
   const parts: Uint8Array[] = [];
   await writeTar(
     (part) => parts.push(part),
     async (add) => {
-      for (const { name, mode, bytes } of pods)
+      for (const { name, mode, bytes } of staticPodFiles)
         await add({ name: name.slice(FOLDER.length), mode, bytes, mtime: new Date(0) });
     },
   );

@@ -10,7 +10,10 @@ import { type AttachedFile } from './read-attachments.ts';
  *
  * @throws SnapshotOperationError `restore.attachment-exists`, `restore.attachments-failed`
  */
-export async function requireNoConflicts(files: readonly AttachedFile[], folder: string): Promise<void> {
+export async function requireAttachmentPathsFree(
+  files: readonly AttachedFile[],
+  folder: string,
+): Promise<void> {
   const root = path.resolve(folder);
   for (const { name } of files) {
     const parts = name.split('/');
@@ -39,7 +42,7 @@ export async function requireNoConflicts(files: readonly AttachedFile[], folder:
  * @throws SnapshotOperationError `restore.attachment-exists`, `restore.attachments-failed`
  */
 export async function writeAttachments(files: readonly AttachedFile[], folder: string): Promise<string[]> {
-  await requireNoConflicts(files, folder);
+  await requireAttachmentPathsFree(files, folder);
   const root = path.resolve(folder);
   const createdPaths: CreatedPath[] = [];
   try {
@@ -48,8 +51,8 @@ export async function writeAttachments(files: readonly AttachedFile[], folder: s
     const realRoot = await realpath(root);
     for (const file of files) await writeNestedFile(realRoot, root, file.name.split('/'), file, createdPaths);
   } catch (error) {
-    await removeCreated(createdPaths);
-    throw writeError(root, error);
+    await removeCreatedPaths(createdPaths);
+    throw toAttachmentWriteError(root, error);
   }
   return createdPaths.filter(({ isFolder }) => !isFolder).map(({ path: file }) => file);
 }
@@ -103,7 +106,7 @@ async function makeFolder(folder: string, displayPath: string, createdPaths: Cre
   }
 }
 
-async function removeCreated(createdPaths: readonly CreatedPath[]): Promise<void> {
+async function removeCreatedPaths(createdPaths: readonly CreatedPath[]): Promise<void> {
   for (const { path: createdPath, isFolder } of [...createdPaths].reverse()) {
     // Ignore failures: the original error, which names the folder, is about to be thrown.
     await (isFolder ? rmdir(createdPath) : unlink(createdPath)).catch(() => undefined);
@@ -111,22 +114,22 @@ async function removeCreated(createdPaths: readonly CreatedPath[]): Promise<void
 }
 
 /** Follows a symbolic link only for the target folder itself, not for anything inside it. */
-async function classifyPath(at: string, isRoot: boolean): Promise<'nothing' | 'folder' | 'else'> {
+async function classifyPath(targetPath: string, isRoot: boolean): Promise<'nothing' | 'folder' | 'else'> {
   try {
-    const stats = await lstat(isRoot ? `${at}/` : at);
+    const stats = await lstat(isRoot ? `${targetPath}/` : targetPath);
     return stats.isDirectory() ? 'folder' : 'else';
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 'nothing';
-    throw writeError(at, error);
+    throw toAttachmentWriteError(targetPath, error);
   }
 }
 
-function writeError(at: string, error: unknown): unknown {
+function toAttachmentWriteError(targetPath: string, error: unknown): unknown {
   if (error instanceof SnapshotOperationError) return error;
   const code = (error as NodeJS.ErrnoException).code ?? 'unknown error';
   return new SnapshotOperationError(
     'restore.attachments-failed',
-    `the attachments cannot be written to ${at} (${code})`,
+    `the attachments cannot be written to ${targetPath} (${code})`,
     {
       advice:
         'Check that the parent folder exists, that you may write to it, and that there is free disk space.',

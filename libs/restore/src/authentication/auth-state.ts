@@ -10,7 +10,7 @@ import {
 } from '@etcd-kloset/etcd';
 import { type PlainBucketRow } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
-import { decodeUtf8, readSmallBuckets } from '../data-dir/read-members-and-alarms.ts';
+import { decodeUtf8, readNonKeyBuckets } from '../data-dir/read-members-and-alarms.ts';
 
 export const AUTH_BUCKETS: readonly string[] = ['auth', 'authUsers', 'authRoles'];
 
@@ -56,19 +56,19 @@ export async function readLiveAuthState(connection: EtcdConnection): Promise<Liv
     return { ...otherFields, status: enabled ? 'enabled' : 'disabled' };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    return isRejectedUser(error) ? { status: 'enabled', error } : { status: 'unknown', error };
+    return isAuthOrPermissionError(error) ? { status: 'enabled', error } : { status: 'unknown', error };
   }
 }
 
 /** Whether etcd has refused a user's password or permissions. */
-export function isRejectedUser({ code, context, failures }: EtcdError): boolean {
+export function isAuthOrPermissionError({ code, context, failures }: EtcdError): boolean {
   if (code === 'etcd.auth')
     return context['reason'] === 'wrong-password' || context['reason'] === 'user-missing';
-  return code === 'etcd.permission-denied' || failures.some(isRejectedUser);
+  return code === 'etcd.permission-denied' || failures.some(isAuthOrPermissionError);
 }
 
 /** Whether a database has the users, roles and passwords that the live cluster enforces now. */
-export function hasLiveUsers(storedState: AuthState | undefined, live: LiveAuthState): boolean {
+export function matchesLiveAuthRevision(storedState: AuthState | undefined, live: LiveAuthState): boolean {
   return storedState?.enabled === true && storedState.revision === live.revision;
 }
 
@@ -94,7 +94,7 @@ export async function withUsersOf(
 }
 
 async function readAuthRows(snapshot: OpenedSnapshot): Promise<AuthRows> {
-  const buckets = (await readSmallBuckets(snapshot)).map(
+  const buckets = (await readNonKeyBuckets(snapshot)).map(
     ({ name, rows }) => [decodeUtf8(name), rows] as const,
   );
   return new Map(buckets.filter(([name]) => AUTH_BUCKETS.includes(name)));

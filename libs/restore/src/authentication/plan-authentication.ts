@@ -9,10 +9,10 @@ import {
   isObjectError,
   listClusterObjects,
   readSummary,
-  resolveSnapshot,
+  readSnapshotWithRepairs,
 } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { type AuthState, hasLiveUsers, type LiveAuthState, readAuthState } from './auth-state.ts';
+import { type AuthState, matchesLiveAuthRevision, type LiveAuthState, readAuthState } from './auth-state.ts';
 
 /** `current` keeps the destination's users, `snapshot` restores those of the base snapshot, and `none` removes all. */
 export type UsersChoice = 'current' | 'snapshot' | 'none';
@@ -48,8 +48,8 @@ interface Source {
  * How many snapshots are searched for one with users. The newest may have none, because an etcd that has lost its data
  * is backed up without users.
  */
-const MAX_SEARCHED = 100;
-const MAX_NAMED = 5;
+const MAX_SNAPSHOTS_SEARCHED = 100;
+const MAX_USER_NAMES_SHOWN = 5;
 
 /** It needs the owner key. @throws KlosetStoreError, StorageError */
 export async function planAuthentication(
@@ -64,28 +64,31 @@ export async function planAuthentication(
     return { ...sharedFields, enabled: false, usersFrom: 'none', summary: 'none, as requested', warnings };
   }
   const base = { id: snapshot.summary.id, state: await readAuthState(snapshot) };
-  const isTurnedOff = live.status === 'disabled' && live.users.length > 0;
-  const newerUsers = isTurnedOff ? undefined : await findNewerUsers(destination, base.id);
-  const usersSource = newerUsers?.state?.enabled === true ? newerUsers : base;
+  const isAuthOffDespiteUsers = live.status === 'disabled' && live.users.length > 0;
+  const newerSnapshotWithUsers = isAuthOffDespiteUsers
+    ? undefined
+    : await findNewerSnapshotWithUsers(destination, base.id);
+  const usersSource = newerSnapshotWithUsers?.state?.enabled === true ? newerSnapshotWithUsers : base;
   const source = users === 'current' && base.state !== undefined ? usersSource : base;
-  const needsBackup = users === 'current' && live.status === 'enabled' && !hasLiveUsers(source.state, live);
-  const keepsLive = users === 'current' && live.status === 'enabled';
-  const isEnabled = keepsLive || source.state?.enabled;
+  const needsBackup =
+    users === 'current' && live.status === 'enabled' && !matchesLiveAuthRevision(source.state, live);
+  const keepsLiveUsers = users === 'current' && live.status === 'enabled';
+  const isEnabled = keepsLiveUsers || source.state?.enabled;
   const liveUsers = 'users' in live && live.status === 'enabled' ? live.users : undefined;
   const warnings = [
     ...(users === 'current'
-      ? warnAboutOmittedUsers(listUsers(base), liveUsers ?? listUsers(source))
-      : warnAboutRevertedUsers(base, liveUsers ?? listUsers(usersSource))),
-    ...warnAboutSetting(live, isEnabled, source),
+      ? listOmittedUserWarnings(listUsers(base), liveUsers ?? listUsers(source))
+      : listRevertedUserWarnings(base, liveUsers ?? listUsers(usersSource))),
+    ...listAuthSettingWarnings(live, isEnabled, source),
   ];
   return {
     ...sharedFields,
     enabled: isEnabled,
     needsBackup,
     usersFrom: source === base ? undefined : source.id,
-    summary: keepsLive
+    summary: keepsLiveUsers
       ? 'the live users, roles and passwords are kept; authentication stays on'
-      : describeSource(source),
+      : describeRestoredAuthState(source),
     warnings,
     refusal:
       isEnabled === false && (live.status === 'enabled' || usersSource.state?.enabled === true)
@@ -95,13 +98,16 @@ export async function planAuthentication(
 }
 
 /** Finds the newest snapshot after the base snapshot that has any users. */
-async function findNewerUsers(cluster: Cluster, baseId: string): Promise<Source | undefined> {
+async function findNewerSnapshotWithUsers(cluster: Cluster, baseId: string): Promise<Source | undefined> {
   const newerIds = (await listClusterObjects(cluster)).snapshots.filter((id) => id > baseId);
-  for (const id of newerIds.slice(-MAX_SEARCHED).reverse()) {
+  for (const id of newerIds.slice(-MAX_SNAPSHOTS_SEARCHED).reverse()) {
     try {
       const { buckets } = await readSummary(cluster, id);
       if (!buckets.some(({ name, rows }) => name === 'authUsers' && rows > 0)) continue;
-      return { id, state: await readAuthState({ cluster, ...(await resolveSnapshot({ cluster, id })) }) };
+      return {
+        id,
+        state: await readAuthState({ cluster, ...(await readSnapshotWithRepairs({ cluster, id })) }),
+      };
     } catch (error) {
       if (!isObjectError(error)) throw error;
     }
@@ -109,13 +115,17 @@ async function findNewerUsers(cluster: Cluster, baseId: string): Promise<Source 
   return undefined;
 }
 
-function describeSource({ id, state }: Source): string {
+function describeRestoredAuthState({ id, state }: Source): string {
   if (state === undefined) return `those of the snapshot ${id}, which are unknown because it is opaque`;
   if (!state.enabled) return 'authentication is off';
   return `the users, roles and passwords of the snapshot ${id}; authentication is on`;
 }
 
-function warnAboutSetting(live: LiveAuthState, enabled: boolean | undefined, source: Source): string[] {
+function listAuthSettingWarnings(
+  live: LiveAuthState,
+  enabled: boolean | undefined,
+  source: Source,
+): string[] {
   if (live.status === 'disabled' && enabled === true)
     return ['authentication is off in the live cluster, and the restore turns it on'];
   if (live.status !== 'unknown') return [];
@@ -124,7 +134,7 @@ function warnAboutSetting(live: LiveAuthState, enabled: boolean | undefined, sou
   ];
 }
 
-function warnAboutOmittedUsers(inBase: readonly string[], restored: readonly string[]): string[] {
+function listOmittedUserWarnings(inBase: readonly string[], restored: readonly string[]): string[] {
   const omittedUsers = inBase.filter((name) => !restored.includes(name));
   return omittedUsers.length === 0
     ? []
@@ -133,7 +143,7 @@ function warnAboutOmittedUsers(inBase: readonly string[], restored: readonly str
       ];
 }
 
-function warnAboutRevertedUsers(base: Source, current: readonly string[]): string[] {
+function listRevertedUserWarnings(base: Source, current: readonly string[]): string[] {
   if (base.state?.enabled !== true) return [];
   const lostUsers = current.filter((name) => !listUsers(base).includes(name));
   return [
@@ -149,6 +159,9 @@ function listUsers({ state }: Source): string[] {
 }
 
 function formatNames(names: readonly string[]): string {
-  const quotedNames = names.slice(0, MAX_NAMED).map((name) => JSON.stringify(name.slice(0, 100)));
-  return quotedNames.join(', ') + (names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '');
+  const quotedNames = names.slice(0, MAX_USER_NAMES_SHOWN).map((name) => JSON.stringify(name.slice(0, 100)));
+  return (
+    quotedNames.join(', ') +
+    (names.length > MAX_USER_NAMES_SHOWN ? ` and ${names.length - MAX_USER_NAMES_SHOWN} more` : '')
+  );
 }

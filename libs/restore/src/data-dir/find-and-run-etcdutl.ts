@@ -1,7 +1,7 @@
 import { access, constants, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { spawn } from 'node:child_process';
-import { SnapshotOperationError, surviveHangup } from '@etcd-kloset/snapshot-io';
+import { SnapshotOperationError, getNohupSpawnOptions } from '@etcd-kloset/snapshot-io';
 
 /**
  * The etcd program that creates a data directory from a snapshot file. This is etcdutl, or etcdctl for etcd
@@ -32,21 +32,21 @@ export async function findRestoreTool(
   if (givenPath !== undefined) {
     const programPath = await findProgram(givenPath);
     if (programPath === undefined) throw noToolError(`there is no program ${givenPath}`);
-    return detectToolVersion(programPath, signal);
+    return identifyRestoreTool(programPath, signal);
   }
   const etcdutl = await findOnPath('etcdutl');
-  if (etcdutl !== undefined) return detectToolVersion(etcdutl, signal);
+  if (etcdutl !== undefined) return identifyRestoreTool(etcdutl, signal);
   const etcdctl = await findOnPath('etcdctl');
   if (etcdctl === undefined) throw noToolError('there is no etcdutl on PATH');
   try {
-    return await detectToolVersion(etcdctl, signal);
+    return await identifyRestoreTool(etcdctl, signal);
   } catch (error) {
     if (!(error instanceof SnapshotOperationError)) throw error;
     throw noToolError('there is no etcdutl on PATH, and the etcdctl there cannot restore', error);
   }
 }
 
-async function detectToolVersion(file: string, signal: AbortSignal | undefined): Promise<RestoreTool> {
+async function identifyRestoreTool(file: string, signal: AbortSignal | undefined): Promise<RestoreTool> {
   const { stdout } = await runTool(file, ['version'], signal);
   const match = /^(etcdutl|etcdctl) version: (\S+)$/m.exec(stdout);
   if (match === null) throw noToolError(`${file} does not identify itself as etcdutl`);
@@ -133,7 +133,7 @@ export async function runTool(
   const child = spawn(file, args, {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: buildToolEnvironment(),
-    ...surviveHangup(),
+    ...getNohupSpawnOptions(),
   });
   const terminateChild = (): void => {
     child.kill('SIGTERM');
@@ -164,8 +164,7 @@ export async function runTool(
 
 /**
  * Returns the environment without the inherited ETCD_*, ETCDCTL_* and ETCDUTL_* variables, because etcdctl fails if a
- * setting is given as both a flag and a
- * variable.
+ * setting is given as both a flag and a variable.
  */
 function buildToolEnvironment(): NodeJS.ProcessEnv {
   const otherVariables = Object.entries(process.env).filter(([name]) => !/^ETCD(CTL|UTL)?_/.test(name));
@@ -179,15 +178,15 @@ function extractErrorLine({ stdout, stderr }: { stdout: string; stderr: string }
 }
 
 function toolFailedError(
-  problem: string,
-  details: string,
-  words: string,
+  command: string,
+  failureDescription: string,
+  toolErrorLine: string,
   cause?: unknown,
 ): SnapshotOperationError {
-  const isDiskFull = /no space left on device/i.test(words);
+  const isDiskFull = /no space left on device/i.test(toolErrorLine);
   return new SnapshotOperationError(
     isDiskFull ? 'restore.output-full' : 'restore.etcdutl-failed',
-    `${problem} ${details}${words === '' ? '' : `: ${words.slice(0, 1000)}`}`,
+    `${command} ${failureDescription}${toolErrorLine === '' ? '' : `: ${toolErrorLine.slice(0, 1000)}`}`,
     {
       advice: isDiskFull
         ? 'Free some disk space: a restore needs space for both the snapshot file and the data directory.'

@@ -67,7 +67,7 @@ const MAX_BUMP = Number.MAX_SAFE_INTEGER;
  * @throws SnapshotOperationError `restore.bad-member`, `restore.bad-bump`
  */
 export function checkDataDirOptions(options: Omit<DataDirOptions, 'dataDir'>): void {
-  resolveMember(options);
+  resolveMemberAndInitialCluster(options);
   resolveBump(options, false, 0);
 }
 
@@ -78,7 +78,7 @@ export function checkDataDirOptions(options: Omit<DataDirOptions, 'dataDir'>): v
  * `restore.data-dir-not-empty`, `restore.data-dir-failed`, `restore.no-etcdutl`, `restore.etcdutl-failed`,
  * `restore.etcdutl-too-old`
  */
-export async function planDataDir(
+export async function planDataDirRestore(
   { summary }: Pick<OpenedSnapshot, 'summary'>,
   options: DataDirOptions,
 ): Promise<DataDirPlan> {
@@ -93,7 +93,7 @@ export async function planDataDir(
 /** What `etcdutl` needs to make a data directory from a file. */
 export type FileRestorePlan = Omit<DataDirPlan, 'warnings' | 'notes'>;
 
-/** As {@link planDataDir}, for a database file that does not come from a store. The caller decides the token and the bump. */
+/** As {@link planDataDirRestore}, for a database file that does not come from a store. The caller decides the token and the bump. */
 export async function planFileRestore(
   options: DataDirOptions & Pick<RestoreChoices, 'initialClusterToken' | 'bumpRevision'>,
 ): Promise<FileRestorePlan> {
@@ -101,7 +101,7 @@ export async function planFileRestore(
   const foldersAndTool = await findFoldersAndTool(options);
   if (bumpRevision > 0 && !foldersAndTool.tool.canBumpRevision)
     throw cannotBumpError(foldersAndTool.tool, false);
-  return { ...foldersAndTool, ...resolveMember(options), initialClusterToken, bumpRevision };
+  return { ...foldersAndTool, ...resolveMemberAndInitialCluster(options), initialClusterToken, bumpRevision };
 }
 
 async function findFoldersAndTool(
@@ -123,28 +123,28 @@ export function requireCompatibleTool(
   clusterVersion: string | undefined,
   { program, version, path: file }: RestoreTool,
 ): void {
-  const source =
+  const snapshotEtcdVersion =
     parseMinorVersion(clusterVersion) ??
     parseMinorVersion(etcd.version) ??
     parseMinorVersion(etcd.storageVersion);
   const toolVersion = parseMinorVersion(version)!;
-  if (source === undefined || compareMinors(source, toolVersion) <= 0) return;
+  if (snapshotEtcdVersion === undefined || compareMinors(snapshotEtcdVersion, toolVersion) <= 0) return;
   if (compareMinors(toolVersion, READS_CLUSTER_VERSION) < 0) return;
   throw new SnapshotOperationError(
     'restore.etcdutl-too-old',
-    `the snapshot is from etcd ${formatMinorVersion(source)}, but ${program} ${version} (${file}) is older: etcd ${formatMinorVersion(toolVersion)} ` +
+    `the snapshot is from etcd ${formatMinorVersion(snapshotEtcdVersion)}, but ${program} ${version} (${file}) is older: etcd ${formatMinorVersion(toolVersion)} ` +
       'does not start on the data of a newer release',
     {
-      advice: `Use etcdutl and etcd ${formatMinorVersion(source)}, and specify that etcdutl with --etcdutl.`,
+      advice: `Use etcdutl and etcd ${formatMinorVersion(snapshotEtcdVersion)}, and specify that etcdutl with --etcdutl.`,
     },
   );
 }
 
 function cannotBumpError(
   { program, version, path: file }: RestoreTool,
-  ofKubernetes: boolean,
+  isKubernetes: boolean,
 ): SnapshotOperationError {
-  const consequence = ofKubernetes
+  const consequence = isKubernetes
     ? ' Without a bump, Kubernetes clients would see the revision go backwards and keep using stale caches.'
     : '';
   return new SnapshotOperationError(
@@ -153,7 +153,7 @@ function cannotBumpError(
     {
       advice:
         'Use etcdutl 3.5.10 or later (etcdctl 3.4.27 or later for etcd 3.4). To restore without a bump, pass --bump-revision 0; ' +
-        (ofKubernetes
+        (isKubernetes
           ? 'then restart every component that talks to the API server: controllers, schedulers, kubelets, operators.'
           : 'then restart every client that watches.'),
       context: { version },
@@ -176,7 +176,7 @@ export function resolveRestoreOptions(
   options: Omit<DataDirOptions, 'dataDir'>,
 ): RestoreChoices {
   return {
-    ...resolveMember(options),
+    ...resolveMemberAndInitialCluster(options),
     initialClusterToken: options.initialClusterToken ?? newClusterToken(summary.id),
     bumpRevision: resolveRevisionBump(summary, options),
   };
@@ -187,7 +187,7 @@ export function resolveRevisionBump(summary: Summary, options: Omit<DataDirOptio
   return resolveBump(options, isKubernetesSnapshot(summary), summary.revision);
 }
 
-function resolveMember(
+function resolveMemberAndInitialCluster(
   options: Omit<DataDirOptions, 'dataDir'>,
 ): Pick<RestoreChoices, 'name' | 'initialCluster' | 'peerUrls'> {
   const { name } = options;
@@ -226,7 +226,7 @@ function resolveMember(
 
 function resolveBump(
   { bumpRevision, markCompacted, highestRevision = 0 }: Omit<DataDirOptions, 'dataDir'>,
-  ofKubernetes: boolean,
+  isKubernetes: boolean,
   revision: number,
 ): number {
   if (bumpRevision !== undefined && (!Number.isSafeInteger(bumpRevision) || bumpRevision < 0)) {
@@ -243,7 +243,7 @@ function resolveBump(
     );
   }
   if (bumpRevision !== undefined) return bumpRevision;
-  return (markCompacted ?? ofKubernetes) ? computeSafeBump(revision, highestRevision) : 0;
+  return (markCompacted ?? isKubernetes) ? computeSafeBump(revision, highestRevision) : 0;
 }
 
 function badBumpError(message: string): SnapshotOperationError {
@@ -264,20 +264,20 @@ export function collectDataDirNotices(
   return {
     warnings: [
       ...listSingleMemberWarnings(summary, options),
-      ...listTokenWarnings(options, choices),
-      ...listOpaqueBumpWarnings(summary, options),
-      ...listNewerSnapshotWarnings(summary, tool),
+      ...listGeneratedTokenWarnings(options, choices),
+      ...listMissingBumpWarnings(summary, options),
+      ...listToolTooOldWarnings(summary, tool),
     ],
     notes: [
       ...listBumpNotes(summary, options, choices.bumpRevision),
-      ...listOlderSnapshotNotes(summary, tool),
-      ...listRemovedMemberNotes(tool),
+      ...listToolNewerThanSnapshotNotes(summary, tool),
+      ...listEtcdctl34StaleMemberNotes(tool),
     ],
   };
 }
 
 /** Members that are restored with different tokens form separate clusters that reject each other. */
-function listTokenWarnings(
+function listGeneratedTokenWarnings(
   { initialClusterToken }: Omit<DataDirOptions, 'dataDir'>,
   choices: RestoreChoices,
 ): string[] {
@@ -290,7 +290,7 @@ function listTokenWarnings(
 }
 
 /** An opaque snapshot does not reveal whether it is from Kubernetes, so a missing bump would go unnoticed. */
-function listOpaqueBumpWarnings(
+function listMissingBumpWarnings(
   { encoding, kubernetes }: Summary,
   { bumpRevision, markCompacted }: Omit<DataDirOptions, 'dataDir'>,
 ): string[] {
@@ -323,10 +323,10 @@ export function listSingleMemberWarnings(
   { etcd }: Pick<Summary, 'etcd'>,
   { initialCluster }: Pick<DataDirOptions, 'initialCluster'>,
 ): string[] {
-  const voters = etcd.members.filter(({ learner }) => !learner).length;
-  if (voters < 2 || initialCluster !== undefined) return [];
+  const voterCount = etcd.members.filter(({ learner }) => !learner).length;
+  if (voterCount < 2 || initialCluster !== undefined) return [];
   return [
-    `the cluster had ${voters} voting members, but this restore creates a cluster of one. For more members, list all of them in ` +
+    `the cluster had ${voterCount} voting members, but this restore creates a cluster of one. For more members, list all of them in ` +
       '--initial-cluster and restore each from this snapshot, or add them later with `etcdctl member add`',
   ];
 }
@@ -336,23 +336,23 @@ function getSourceEtcdVersion({ etcd }: Summary) {
   return parseMinorVersion(etcd.version) ?? parseMinorVersion(etcd.storageVersion);
 }
 
-function listNewerSnapshotWarnings(summary: Summary, { program, version }: RestoreTool): string[] {
-  const source = getSourceEtcdVersion(summary);
+function listToolTooOldWarnings(summary: Summary, { program, version }: RestoreTool): string[] {
+  const snapshotEtcdVersion = getSourceEtcdVersion(summary);
   const toolVersion = parseMinorVersion(version)!;
-  if (source === undefined || compareMinors(source, toolVersion) <= 0) return [];
+  if (snapshotEtcdVersion === undefined || compareMinors(snapshotEtcdVersion, toolVersion) <= 0) return [];
   return [
-    `the snapshot is from etcd ${formatMinorVersion(source)}, newer than this ${program} (${version}), which may not fully ` +
-      `support it: use etcdutl ${formatMinorVersion(source)}`,
+    `the snapshot is from etcd ${formatMinorVersion(snapshotEtcdVersion)}, newer than this ${program} (${version}), which may not fully ` +
+      `support it: use etcdutl ${formatMinorVersion(snapshotEtcdVersion)}`,
   ];
 }
 
-function listOlderSnapshotNotes(summary: Summary, { program, version }: RestoreTool): string[] {
-  const source = getSourceEtcdVersion(summary);
+function listToolNewerThanSnapshotNotes(summary: Summary, { program, version }: RestoreTool): string[] {
+  const snapshotEtcdVersion = getSourceEtcdVersion(summary);
   const toolVersion = parseMinorVersion(version)!;
-  if (source === undefined || compareMinors(source, toolVersion) >= 0) return [];
+  if (snapshotEtcdVersion === undefined || compareMinors(snapshotEtcdVersion, toolVersion) >= 0) return [];
   return [
-    `the snapshot is from etcd ${formatMinorVersion(source)}, but this ${program} is ${version}: start etcd ${formatMinorVersion(toolVersion)} on the result, ` +
-      `or restore with ${source.minor <= 4 ? 'etcdctl' : 'etcdutl'} ${formatMinorVersion(source)} for etcd ${formatMinorVersion(source)}`,
+    `the snapshot is from etcd ${formatMinorVersion(snapshotEtcdVersion)}, but this ${program} is ${version}: start etcd ${formatMinorVersion(toolVersion)} on the result, ` +
+      `or restore with ${snapshotEtcdVersion.minor <= 4 ? 'etcdctl' : 'etcdutl'} ${formatMinorVersion(snapshotEtcdVersion)} for etcd ${formatMinorVersion(snapshotEtcdVersion)}`,
   ];
 }
 
@@ -360,7 +360,7 @@ function listOlderSnapshotNotes(summary: Summary, { program, version }: RestoreT
  * etcdctl 3.4 leaves old members in the database, from which etcd 3.6 reads its membership. 3.5.26 and later
  * fix this.
  */
-function listRemovedMemberNotes({ program, version }: RestoreTool): string[] {
+function listEtcdctl34StaleMemberNotes({ program, version }: RestoreTool): string[] {
   if (program !== 'etcdctl' || parseMinorVersion(version)?.minor !== 4) return [];
   return [
     `etcdctl ${version} leaves the members of the old cluster in the database. Before you upgrade to etcd 3.6, run 3.5.26 or later of the 3.5 ` +

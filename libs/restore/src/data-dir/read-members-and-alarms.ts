@@ -23,7 +23,7 @@ export async function readAlarmsAndAuthState(snapshot: OpenedSnapshot): Promise<
     return { alarms: summary.etcd.alarms, authEnabled: false, clusterVersion: undefined };
   }
   const hasRelevantRows = summary.buckets.some(({ name, rows }) => BUCKETS.includes(name) && rows > 0);
-  const buckets = hasRelevantRows ? await readSmallBuckets(snapshot) : [];
+  const buckets = hasRelevantRows ? await readNonKeyBuckets(snapshot) : [];
   const getBucketRows = (name: string): PlainBucket['rows'] =>
     buckets.find((bucket) => decodeUtf8(bucket.name) === name)?.rows ?? [];
   const findBucketValue = (bucket: string, key: string): Uint8Array | undefined =>
@@ -40,13 +40,13 @@ export async function readAlarmsAndAuthState(snapshot: OpenedSnapshot): Promise<
 /** Reads the cluster members from the snapshot's database. For an imported file this is the only source. */
 export async function readStoredMembers(snapshot: OpenedSnapshot): Promise<readonly KnownMember[]> {
   if (snapshot.summary.encoding === 'opaque') return [];
-  const buckets = await readSmallBuckets(snapshot);
+  const buckets = await readNonKeyBuckets(snapshot);
   return parseMembers((name) => buckets.find((bucket) => decodeUtf8(bucket.name) === name)?.rows ?? []);
 }
 
 /** Reads the granted TTL of each lease in seconds, by lease id. */
-export async function readStoredLeases(snapshot: OpenedSnapshot): Promise<ReadonlyMap<bigint, number>> {
-  const buckets = await readSmallBuckets(snapshot);
+export async function readStoredLeaseTtls(snapshot: OpenedSnapshot): Promise<ReadonlyMap<bigint, number>> {
+  const buckets = await readNonKeyBuckets(snapshot);
   return parseLeaseTtls(buckets.find(({ name }) => decodeUtf8(name) === 'lease')?.rows ?? []);
 }
 
@@ -60,7 +60,7 @@ export function parseLeaseTtls(rows: PlainBucket['rows']): ReadonlyMap<bigint, n
   );
 }
 
-export async function readSmallBuckets(snapshot: OpenedSnapshot): Promise<PlainBucket[]> {
+export async function readNonKeyBuckets(snapshot: OpenedSnapshot): Promise<PlainBucket[]> {
   const openChunk = createChunkOpener(snapshot, mainThreadWork);
   const buckets: PlainBucket[] = [];
   for (const { digest } of snapshot.map.bucketChunks) {
@@ -145,25 +145,27 @@ export async function correctMembersFromRaft(
   walDir = path.join(dataDir, 'member', 'wal'),
 ): Promise<readonly KnownMember[]> {
   if (members.every(({ name, learner }) => name !== '' && !learner)) return members;
-  const names = new Map<string, string>();
-  const voters = new Set<string>();
+  const namesByMemberId = new Map<string, string>();
+  const voterIds = new Set<string>();
   // Read the raft snapshots first, because the raft log continues from them.
-  for (const [folder, end] of [
+  for (const [folder, fileExtension] of [
     [path.join(dataDir, 'member', 'snap'), '.snap'] as const,
     [walDir, '.wal'] as const,
   ]) {
-    const files = (await readdir(folder).catch(() => [])).filter((name) => name.endsWith(end)).sort();
+    const files = (await readdir(folder).catch(() => []))
+      .filter((name) => name.endsWith(fileExtension))
+      .sort();
     for (const file of files) {
       const bytes = await readFile(path.join(folder, file)).catch(() => Buffer.alloc(0));
-      for (const [, id, name] of findRaftRecords(bytes, PUBLISHED_NAME)) names.set(id!, name!);
-      for (const [, id] of findRaftRecords(bytes, VOTER_IN_SNAPSHOT)) voters.add(id!);
-      for (const [, id] of findRaftRecords(bytes, PROMOTION_IN_LOG)) voters.add(BigInt(id!).toString(16));
+      for (const [, id, name] of findRaftRecords(bytes, PUBLISHED_NAME)) namesByMemberId.set(id!, name!);
+      for (const [, id] of findRaftRecords(bytes, VOTER_IN_SNAPSHOT)) voterIds.add(id!);
+      for (const [, id] of findRaftRecords(bytes, PROMOTION_IN_LOG)) voterIds.add(BigInt(id!).toString(16));
     }
   }
   return members.map((member) => ({
     ...member,
-    name: member.name || (names.get(member.id) ?? ''),
-    learner: member.learner && !voters.has(member.id),
+    name: member.name || (namesByMemberId.get(member.id) ?? ''),
+    learner: member.learner && !voterIds.has(member.id),
   }));
 }
 

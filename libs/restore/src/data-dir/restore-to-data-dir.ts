@@ -6,7 +6,7 @@ import {
   moveStagedIntoTarget,
   removeLeftoverFolders,
   createStagingFolder,
-  createWorkFolder,
+  createSnapshotTempFolder,
 } from './target-folder.ts';
 import { formatInitialCluster } from './initial-cluster.ts';
 import { type FileRestorePlan, type RestoreChoices } from './plan-data-dir.ts';
@@ -34,9 +34,9 @@ export async function restoreToDataDir(
 ): Promise<RestoredDataDir> {
   const { dataDir, walDir } = plan;
   await removeLeftoverFolders([dataDir, walDir], observer);
-  const work = await createWorkFolder(dataDir, snapshot.summary.stream.bytes);
+  const workFolder = await createSnapshotTempFolder(dataDir, snapshot.summary.stream.bytes);
   try {
-    const restoredFile = await restoreToFile(snapshot, path.join(work, 'snapshot.db'), observer);
+    const restoredFile = await restoreToFile(snapshot, path.join(workFolder, 'snapshot.db'), observer);
     await restoreFileToDataDir({ file: restoredFile.file, hasChecksum: true }, plan, observer);
     const { size, sha256, statusHash, leasesMade } = restoredFile;
     return {
@@ -45,7 +45,7 @@ export async function restoreToDataDir(
       snapshotFile: { size, sha256, statusHash, leasesMade },
     };
   } finally {
-    await removeTree(work);
+    await removeTree(workFolder);
   }
 }
 
@@ -70,28 +70,31 @@ export async function restoreFileToDataDir(
   try {
     observer.note?.(`${tool.program} ${tool.version} is creating the data directory`);
     const separateWalDir = walDir?.within === undefined ? walDir : undefined;
-    const stage = await trackForCleanup(createStagingFolder(dataDir));
-    const logStage =
-      separateWalDir === undefined ? stage : await trackForCleanup(createStagingFolder(separateWalDir));
-    await withOpenFolder(stage, (place) =>
-      withOpenFolder(logStage, async (logPlace) => {
-        const stagingFolder = path.join(place, 'data');
+    const dataStagingParent = await trackForCleanup(createStagingFolder(dataDir));
+    const walStagingParent =
+      separateWalDir === undefined
+        ? dataStagingParent
+        : await trackForCleanup(createStagingFolder(separateWalDir));
+    await withOpenFolder(dataStagingParent, (openDataStagingParent) =>
+      withOpenFolder(walStagingParent, async (openWalStagingParent) => {
+        const stagingFolder = path.join(openDataStagingParent, 'data');
         const nestedWalDir = walDir?.within && path.join(stagingFolder, walDir.within);
-        const log = separateWalDir === undefined ? nestedWalDir : path.join(logPlace, 'wal');
+        const stagedWalDir =
+          separateWalDir === undefined ? nestedWalDir : path.join(openWalStagingParent, 'wal');
         const args = [
-          ...restoreArguments(plan, file, stagingFolder, log),
+          ...buildEtcdutlRestoreArguments(plan, file, stagingFolder, stagedWalDir),
           ...(hasChecksum ? [] : ['--skip-hash-check']),
         ];
         await runTool(tool.path, args, observer.signal);
         // Move the write-ahead log into place first, because an etcd that finds a database without one would start a new log.
-        const takeLogBack =
-          separateWalDir === undefined || log === undefined
+        const undoWalMove =
+          separateWalDir === undefined || stagedWalDir === undefined
             ? undefined
-            : await moveStagedIntoTarget(separateWalDir, log);
+            : await moveStagedIntoTarget(separateWalDir, stagedWalDir);
         try {
           await moveStagedIntoTarget(dataDir, stagingFolder, separateWalDir?.path);
         } catch (error) {
-          await takeLogBack?.();
+          await undoWalMove?.();
           throw error;
         }
       }),
@@ -102,7 +105,7 @@ export async function restoreFileToDataDir(
 }
 
 /** Builds the arguments of `etcdutl snapshot restore`, to run it or to print it. */
-export function restoreArguments(
+export function buildEtcdutlRestoreArguments(
   choices: RestoreChoices,
   snapshotFile: string,
   dataDir: string,

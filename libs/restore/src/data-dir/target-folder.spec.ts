@@ -20,7 +20,7 @@ import {
   resolveWalFolder,
   type WalFolder,
   createStagingFolder,
-  createWorkFolder,
+  createSnapshotTempFolder,
 } from './target-folder.ts';
 
 let root: string;
@@ -178,7 +178,7 @@ describe('the temporary folder of a restore', () => {
   it('is next to the data directory, whether or not that exists', async () => {
     await mkdir(path.join(root, 'there'));
     for (const name of ['new', 'there']) {
-      expect(path.dirname(await createWorkFolder(await find(name), 0))).toBe(root);
+      expect(path.dirname(await createSnapshotTempFolder(await find(name), 0))).toBe(root);
     }
   });
 
@@ -191,7 +191,7 @@ describe('the temporary folder of a restore', () => {
     const dataDir = { path: path.join(small!.folder, 'etcd'), exists: true, owner: undefined };
     // The link simulates a disk that is mounted there.
     await symlink(large!.folder, dataDir.path);
-    expect(path.dirname(await createWorkFolder(dataDir, MIB / 2))).toBe(small!.folder);
-    expect(path.dirname(await createWorkFolder(dataDir, 4 * MIB))).toBe(dataDir.path);
+    expect(path.dirname(await createSnapshotTempFolder(dataDir, MIB / 2))).toBe(small!.folder);
+    expect(path.dirname(await createSnapshotTempFolder(dataDir, 4 * MIB))).toBe(dataDir.path);
   });
 });

@@ -33,27 +33,27 @@ function isIgnorableEntry(entry: string): boolean {
  * Checks that a folder is empty or can be created.
  *
  * @param description its name in error messages, such as `data directory`
- * @param siblingPath a subfolder that is ignored, because the restore fills it separately
+ * @param ignoredSubfolder a subfolder that is ignored, because the restore fills it separately
  * @throws SnapshotOperationError `restore.data-dir-not-empty`, `restore.data-dir-failed`
  */
 export async function resolveTargetFolder(
   givenPath: string,
   description: string,
-  siblingPath?: string,
+  ignoredSubfolder?: string,
 ): Promise<TargetFolder> {
   const folder = path.resolve(givenPath);
-  const realSiblingPath = siblingPath && (await resolveRealPath(siblingPath));
+  const realIgnoredSubfolder = ignoredSubfolder && (await resolveRealPath(ignoredSubfolder));
   try {
     const { uid, gid } = await stat(folder);
     // Keep a symbolic link to an empty folder, and fill its target.
     const realFolder = await realpath(folder);
     const entries = (await readdir(realFolder)).filter(
-      (entry) => path.join(realFolder, entry) !== realSiblingPath,
+      (entry) => path.join(realFolder, entry) !== realIgnoredSubfolder,
     );
     if (entries.every(isIgnorableEntry)) return { path: realFolder, exists: true, owner: { uid, gid } };
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
-    if (code === 'ENOENT') return requireParent(folder, description);
+    if (code === 'ENOENT') return requireCreatableFolder(folder, description);
     throw new SnapshotOperationError(
       'restore.data-dir-failed',
       `${folder} cannot be used as a ${description} (${code})`,
@@ -71,8 +71,8 @@ export async function resolveTargetFolder(
 }
 
 /** Resolves symbolic links in a path whose last components may not exist yet. */
-async function resolveRealPath(place: string): Promise<string> {
-  const absolutePath = path.resolve(place);
+async function resolveRealPath(givenPath: string): Promise<string> {
+  const absolutePath = path.resolve(givenPath);
   const parent = path.dirname(absolutePath);
   try {
     return await realpath(absolutePath);
@@ -82,7 +82,7 @@ async function resolveRealPath(place: string): Promise<string> {
   }
 }
 
-async function requireParent(folder: string, description: string): Promise<TargetFolder> {
+async function requireCreatableFolder(folder: string, description: string): Promise<TargetFolder> {
   if ((await lstat(folder).catch(() => undefined)) !== undefined) {
     throw new SnapshotOperationError('restore.data-dir-failed', `${folder} is a dangling symbolic link`, {
       advice: 'Create the folder that it points to, or specify another one.',
@@ -131,10 +131,10 @@ export async function resolveWalFolder(givenPath: string, dataDir: TargetFolder)
       { advice: 'Specify a subfolder or a folder elsewhere, or omit --wal-dir.' },
     );
   }
-  const isWithin = relativePath !== '..' && !relativePath.startsWith(`..${path.sep}`);
+  const isInsideDataDir = relativePath !== '..' && !relativePath.startsWith(`..${path.sep}`);
   // An existing folder may be a mount point, so it is filled separately.
   const pathExists = (await stat(realPath).catch(() => undefined)) !== undefined;
-  if (isWithin && !pathExists) return { path: realPath, exists: false, owner, within: relativePath };
+  if (isInsideDataDir && !pathExists) return { path: realPath, exists: false, owner, within: relativePath };
   const walFolder = await resolveTargetFolder(givenPath, 'WAL directory');
   return walFolder.exists ? walFolder : { ...walFolder, owner };
 }
@@ -155,7 +155,7 @@ export async function createStagingFolder({ path: folder, exists }: TargetFolder
  *
  * @param bytes the maximum size of the snapshot file
  */
-export async function createWorkFolder(
+export async function createSnapshotTempFolder(
   { path: folder, exists }: TargetFolder,
   bytes: number,
 ): Promise<string> {
@@ -217,7 +217,7 @@ export async function removeLeftoverFolders(
 export async function moveStagedIntoTarget(
   to: TargetFolder,
   staged: string,
-  siblingPath?: string,
+  ignoredSubfolder?: string,
 ): Promise<() => Promise<void>> {
   const { path: folder, exists, owner } = to;
   if (owner !== undefined) await chownStaged(owner, staged, to);
@@ -234,7 +234,7 @@ export async function moveStagedIntoTarget(
       await rename(staged, folder);
       movedPaths.push(folder);
     } else {
-      await resolveTargetFolder(folder, 'data directory', siblingPath);
+      await resolveTargetFolder(folder, 'data directory', ignoredSubfolder);
       for (const name of names) {
         const target = path.join(folder, name);
         await rename(path.join(staged, name), target);

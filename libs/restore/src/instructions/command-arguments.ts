@@ -24,7 +24,7 @@ export interface OwnerKeyDescription {
  * Builds the store arguments of a command. They include the id, so that a new host cannot accept a different
  * store.
  */
-export function buildStoreDescriptionArguments({
+export function buildStoreAndKeyArguments({
   address = 'STORE',
   id,
   hasIdentity,
@@ -50,7 +50,7 @@ export function restorePointArguments({ revision, time }: RestorePointChoice): r
 }
 
 /** The shell commands that give another machine access to a store. The user fills in each `…`. */
-export function listSignInCommands({ kind, endpoint }: StoreDescription): string[] {
+export function listStoreAccessSetupCommands({ kind, endpoint }: StoreDescription): string[] {
   return [
     ...STORAGE_BACKENDS[kind].signInCommands,
     ...(endpoint === undefined ? [] : [shellCommand(['export', `AWS_ENDPOINT_URL=${endpoint}`])]),

@@ -27,6 +27,6 @@ export function detectDistribution(summary: Pick<SnapshotSummary, 'attachments' 
   if (!isKubernetesSnapshot(summary)) return toCertainResult('etcd');
   // K3s and RKE2 append eight random hexadecimal digits to member names.
   const { members } = summary.etcd;
-  const isRancher = members.length > 0 && members.every(({ name }) => /-[0-9a-f]{8}$/.test(name));
-  return { distribution: isRancher ? 'k3s' : 'kubeadm', isCertain: false };
+  const hasRancherMemberNames = members.length > 0 && members.every(({ name }) => /-[0-9a-f]{8}$/.test(name));
+  return { distribution: hasRancherMemberNames ? 'k3s' : 'kubeadm', isCertain: false };
 }

@@ -39,13 +39,13 @@ export interface Handover {
 /**
  * Returns the distribution's own restore procedure, or undefined if etcd-kloset restores etcd in place.
  *
- * @param isOnHost checks whether the host has a file
+ * @param hostHasFile checks whether the host has a file
  * @param nodes the known addresses of the control-plane nodes, which the Talos commands name
  */
 export async function buildDistributionProcedure(
   member: HandedMember | 'talos',
   snapshot: HandedSnapshot,
-  isOnHost: (file: string) => Promise<boolean>,
+  hostHasFile: (file: string) => Promise<boolean>,
   nodes: readonly string[] = [],
 ): Promise<Handover | undefined> {
   if (member === 'talos') return buildTalosProcedure(snapshot, nodes);
@@ -54,7 +54,7 @@ export async function buildDistributionProcedure(
     case 'rke2':
       return buildRancherProcedure(member, snapshot);
     case 'openshift':
-      return buildOpenshiftProcedure(snapshot, await hasOlderScripts(isOnHost));
+      return buildOpenshiftProcedure(snapshot, await hasPre418OpenshiftScripts(hostHasFile));
     case 'kubeadm':
     case 'systemd':
       return undefined;
@@ -75,11 +75,11 @@ function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapsho
   const service = isK3s ? 'k3s' : 'rke2-server';
   const name = isK3s ? 'K3s' : 'RKE2';
   // etcd's configuration is in server/db/etcd, even if its data is linked to another place.
-  const server = path.posix.resolve(path.posix.dirname(member.configuredIn), '../..');
-  const database = `${server}/db`;
-  const folder = `${database}/snapshots`;
+  const serverDir = path.posix.resolve(path.posix.dirname(member.configuredIn), '../..');
+  const databaseDir = `${serverDir}/db`;
+  const folder = `${databaseDir}/snapshots`;
   const file = `etcd-kloset-${time.slice(0, 19).replaceAll(':', '-')}-${id}`;
-  const dataDir = path.posix.dirname(server);
+  const dataDir = path.posix.dirname(serverDir);
   const dataDirFlags = dataDir === `/var/lib/rancher/${program}` ? [] : [`--data-dir=${dataDir}`];
   const buildClusterResetStep = (...extraArguments: readonly string[]): HandoverStep => ({
     title: extraArguments.length === 0 ? 'Reset the cluster to this server' : 'Restore the snapshot',
@@ -96,7 +96,7 @@ function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapsho
         ...(dataDirFlags.length === 0 ? [] : ['env', `RKE2_DATA_DIR=${dataDir}`]),
         'rke2-killall.sh',
       ]);
-  const stop = ([THIS_SERVER, OTHER_SERVERS] as const).map((where): HandoverStep => ({
+  const stopSteps = ([THIS_SERVER, OTHER_SERVERS] as const).map((where): HandoverStep => ({
     title: where === THIS_SERVER ? 'Stop the server' : 'Stop the other servers',
     on: where === THIS_SERVER ? 'first' : 'others',
     where,
@@ -107,7 +107,7 @@ function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapsho
         : ' `systemctl stop` leaves etcd and the API server running, so this command stops all pods on the host.'
     }`,
   }));
-  const rejoin: HandoverStep[] = [
+  const rejoinSteps: HandoverStep[] = [
     {
       title: 'Start the server',
       on: 'first',
@@ -119,14 +119,14 @@ function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapsho
       title: 'Move the old data aside',
       on: 'others',
       where: OTHER_SERVERS,
-      command: shellCommand(['mv', database, `${database}.before-${id}`]),
+      command: shellCommand(['mv', databaseDir, `${databaseDir}.before-${id}`]),
       why: 'A server can join as a new member only without its old data. Never do this on the server that was restored.',
     },
     {
       title: 'Point the other servers at the restored one',
       on: 'others',
       where: OTHER_SERVERS,
-      command: joinCommand(
+      command: buildConfigDropInCommand(
         program,
         `server: https://${findReachableAddress(member) ?? 'RESTORED'}:${isK3s ? 6443 : 9345}`,
       ),
@@ -134,7 +134,7 @@ function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapsho
         'The first server of a cluster has no such line. Without it, that server would start an empty cluster, and agents would connect to it. ' +
         (isK3s ? "Remove 'cluster-init' from its configuration. " : '') +
         `Flags in the service unit override the files, so change ${isK3s ? '--cluster-init and --server' : '--server'} there too. ` +
-        `If no token is configured, add the line 'token-file: ${server}/token'.`,
+        `If no token is configured, add the line 'token-file: ${serverDir}/token'.`,
     },
     {
       title: 'Start the other servers',
@@ -149,17 +149,17 @@ function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapsho
     file,
     needs: [
       {
-        path: `${server}/token`,
+        path: `${serverDir}/token`,
         what: 'the server token from the time of the backup, which encrypts the certificates in the snapshot; on a new host, pass it with --token',
       },
     ],
     commands: [
-      ...stop,
+      ...stopSteps,
       // Without --etcd-s3=false, a server that stores snapshots in S3 would look for the path there.
       buildClusterResetStep(`--cluster-reset-restore-path=${folder}/${file}`, '--etcd-s3=false'),
-      ...rejoin,
+      ...rejoinSteps,
     ],
-    withoutBackup: [...stop, buildClusterResetStep(), ...rejoin],
+    withoutBackup: [...stopSteps, buildClusterResetStep(), ...rejoinSteps],
     source: isK3s ? 'K3s documentation: k3s etcd-snapshot' : 'RKE2 documentation: Backup and Restore',
   };
 }
@@ -168,7 +168,7 @@ function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapsho
  * Returns a shell command that writes the line to a drop-in configuration file. The file's name sorts last, because the
  * last file takes precedence.
  */
-function joinCommand(program: string, line: string): string {
+function buildConfigDropInCommand(program: string, line: string): string {
   const folder = `/etc/rancher/${program}/config.yaml.d`;
   return `mkdir -p ${folder} && echo '${line}' > ${folder}/zz-restored.yaml`;
 }
@@ -199,17 +199,19 @@ const WAIT_FOR_OPERATOR: HandoverStep = {
 const SCRIPTS = '/usr/local/bin';
 
 /** Up to 4.17 the etcd operator installs one restore script. From 4.18 on it installs two more. */
-async function hasOlderScripts(isOnHost: (file: string) => Promise<boolean>): Promise<boolean> {
-  return (await isOnHost(`${SCRIPTS}/cluster-restore.sh`)) && !(await isOnHost(`${SCRIPTS}/disable-etcd.sh`));
+async function hasPre418OpenshiftScripts(hostHasFile: (file: string) => Promise<boolean>): Promise<boolean> {
+  return (
+    (await hostHasFile(`${SCRIPTS}/cluster-restore.sh`)) && !(await hostHasFile(`${SCRIPTS}/disable-etcd.sh`))
+  );
 }
 
 /**
  * OpenShift restores with its own script, from a folder with two files. If the folder has several snapshots,
  * the script picks the last, so each snapshot gets its own folder.
  *
- * @param isOlder whether the release is 4.17 or earlier
+ * @param isPre418Release whether the release is 4.17 or earlier
  */
-function buildOpenshiftProcedure({ id, time }: HandedSnapshot, isOlder: boolean): Handover {
+function buildOpenshiftProcedure({ id, time }: HandedSnapshot, isPre418Release: boolean): Handover {
   // Use the timestamp format of cluster-backup.sh: 2026-01-02_030405.
   const stamp = time.slice(0, 19).replace('T', '_').replaceAll(':', '');
   const folder = `/home/core/etcd-kloset-${id}`;
@@ -226,8 +228,8 @@ function buildOpenshiftProcedure({ id, time }: HandedSnapshot, isOlder: boolean)
         what: "OpenShift's restore script, which its etcd operator installs",
       },
     ],
-    commands: isOlder ? buildOlderOpenshiftCommands(folder, id) : buildOpenshiftCommands(folder),
-    withoutBackup: isOlder
+    commands: isPre418Release ? buildOlderOpenshiftCommands(folder, id) : buildOpenshiftCommands(folder),
+    withoutBackup: isPre418Release
       ? []
       : [
           {
@@ -239,11 +241,11 @@ function buildOpenshiftProcedure({ id, time }: HandedSnapshot, isOlder: boolean)
           },
           WAIT_FOR_OPERATOR,
         ],
-    source: `OpenShift documentation: Restoring to a previous cluster state${isOlder ? '' : ', Restoring etcd quorum'}`,
+    source: `OpenShift documentation: Restoring to a previous cluster state${isPre418Release ? '' : ', Restoring etcd quorum'}`,
   };
 }
 
-function restoreScriptStep(folder: string): HandoverStep {
+function buildRestoreScriptStep(folder: string): HandoverStep {
   return {
     title: 'Restore the snapshot',
     on: 'first',
@@ -262,7 +264,7 @@ function buildOpenshiftCommands(folder: string): HandoverStep[] {
       command: `sudo -E ${SCRIPTS}/disable-etcd.sh`,
       why: 'Members that keep running would conflict with the restored one. Open a session to each host first, because the API becomes unavailable.',
     },
-    restoreScriptStep(folder),
+    buildRestoreScriptStep(folder),
     {
       title: 'Allow the operator to continue with one member',
       on: 'elsewhere',
@@ -309,7 +311,7 @@ function buildOlderOpenshiftCommands(folder: string, id: string): HandoverStep[]
       command: `sudo mv /var/lib/etcd /var/lib/etcd-before-${id}`,
       why: 'A host can join as a new member only without its old data. Never do this on the recovery host.',
     },
-    restoreScriptStep(folder),
+    buildRestoreScriptStep(folder),
     {
       title: 'Restart the kubelet',
       on: 'all',

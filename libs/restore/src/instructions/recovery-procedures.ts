@@ -8,10 +8,10 @@ import {
   type HandoverStep,
 } from './distribution-procedures.ts';
 import {
-  listSignInCommands,
+  listStoreAccessSetupCommands,
   type RestorePointChoice,
   restorePointArguments,
-  buildStoreDescriptionArguments,
+  buildStoreAndKeyArguments,
   type StoreDescription,
 } from './command-arguments.ts';
 import { listRestoreRunProcedures } from './restore-run-manifest.ts';
@@ -63,19 +63,20 @@ export async function listRecoveryProcedures(
   const hosts = listRecoveryHosts(summary, choices.host);
   const commands = buildCommands(summary, store, choices);
   const isInPlace = distribution === 'kubeadm' || distribution === 'etcd';
-  const preparation = buildPreparationSteps(
+  const preparationSteps = buildPreparationSteps(
     store,
     commands,
     isInPlace ? 'all' : distribution === 'talos' ? 'elsewhere' : 'first',
   );
   const procedures = isInPlace
-    ? buildInPlaceProcedures(distribution, commands, preparation, hosts)
-    : await buildDistributionProcedures(summary, distribution, commands, preparation, hosts);
+    ? buildInPlaceProcedures(distribution, commands, preparationSteps, hosts)
+    : await buildDistributionProcedures(summary, distribution, commands, preparationSteps, hosts);
   const { storeName } = choices;
-  const declarative = storeName === undefined ? [] : listRestoreRunProcedures(summary, storeName, choices);
+  const restoreRunProcedures =
+    storeName === undefined ? [] : listRestoreRunProcedures(summary, storeName, choices);
   return {
     hosts,
-    ways: [...declarative, ...procedures].map(({ steps, ...way }) => ({
+    ways: [...restoreRunProcedures, ...procedures].map(({ steps, ...way }) => ({
       ...way,
       steps: steps
         .filter(({ on }) => on !== 'others' || hosts.length !== 1)
@@ -102,11 +103,11 @@ function listRecoveryHosts({ etcd }: SnapshotSummary, chosenHost: string | undef
     chosenHost === undefined
       ? (hosts.find(({ id }) => id === etcd.memberId) ?? hosts[0])
       : (hosts.find(({ name, address }) => name === chosenHost || address === chosenHost) ??
-        newHost(chosenHost));
+        buildHostFromAddress(chosenHost));
   return firstHost === undefined ? [] : [firstHost, ...hosts.filter((host) => host !== firstHost)];
 }
 
-function newHost(address: string): RecoveryHost {
+function buildHostFromAddress(address: string): RecoveryHost {
   const peerUrls = [`https://${address}:2380`];
   return { name: address, address: findReachableAddress({ peerUrls }), peerUrls };
 }
@@ -127,7 +128,7 @@ function selectStepHosts(on: RecoveryStep['on'], hosts: readonly RecoveryHost[])
 /** Builds the etcd-kloset commands of a recovery, in the form that the manual uses. */
 function buildCommands({ id, cluster }: SnapshotSummary, store: StoreDescription, choices: RecoveryChoices) {
   const { reference = id } = choices;
-  const storeFlags = buildStoreDescriptionArguments(store);
+  const storeFlags = buildStoreAndKeyArguments(store);
   const clusterFlags = [...storeFlags, '--cluster', cluster];
   const pointArguments = restorePointArguments(choices);
   const formatCommand = (...words: readonly string[]): string => shellCommand(['etcd-kloset', ...words]);
@@ -142,7 +143,7 @@ function buildCommands({ id, cluster }: SnapshotSummary, store: StoreDescription
   };
 }
 
-const ARCHIVE = [
+const INSTALL_COMMANDS = [
   'mkdir -p /opt/etcd-kloset && tar -xzf etcd-kloset-*-linux-x64.tar.gz -C /opt/etcd-kloset --strip-components=1',
   'export PATH=$PATH:/opt/etcd-kloset',
 ];
@@ -152,13 +153,13 @@ function buildPreparationSteps(
   { snapshots }: Commands,
   on: RecoveryStep['on'],
 ): Step[] {
-  const key = store.hasIdentity ? 'identity.txt' : 'the file passphrase';
+  const keyFileText = store.hasIdentity ? 'identity.txt' : 'the file passphrase';
   return [
     {
       title: 'Install the program and copy the key',
       on,
-      command: [...ARCHIVE, ...listSignInCommands(store)].join('\n'),
-      next: `Run this as root, in a folder with the program archive and ${key} (the owner key). A host that took backups already has the program.`,
+      command: [...INSTALL_COMMANDS, ...listStoreAccessSetupCommands(store)].join('\n'),
+      next: `Run this as root, in a folder with the program archive and ${keyFileText} (the owner key). A host that took backups already has the program.`,
     },
     {
       title: 'Check the store and the key',
@@ -173,7 +174,7 @@ function buildPreparationSteps(
 function buildInPlaceProcedures(
   distribution: 'kubeadm' | 'etcd',
   commands: Commands,
-  preparation: readonly Step[],
+  preparationSteps: readonly Step[],
   hosts: readonly RecoveryHost[],
 ): Way[] {
   const otherHostsStep: Step = {
@@ -182,23 +183,24 @@ function buildInPlaceProcedures(
     command: commands.follow,
     next: 'Use /var/lib/etcd-kloset/etcd-recovery-plan.txt from the first host. Recover the hosts one after another without delay. etcd becomes available once a majority is recovered.',
   };
-  const end: Step[] = distribution === 'etcd' ? [] : [buildFinalCheckStep('kubectl get nodes', 'elsewhere')];
-  const undo = '`etcd-kloset recover --undo` returns the host to its previous state.';
+  const finalCheckSteps: Step[] =
+    distribution === 'etcd' ? [] : [buildFinalCheckStep('kubectl get nodes', 'elsewhere')];
+  const undoHint = '`etcd-kloset recover --undo` returns the host to its previous state.';
   return [
     {
       name: 'snapshot',
       title: 'From this snapshot',
       when: 'The hosts still exist, but etcd is down or contains bad data.',
       steps: [
-        ...preparation,
+        ...preparationSteps,
         {
           title: 'Recover the first host',
           on: 'first',
           command: commands.recover(),
-          next: `The command shows each step, and asks before it does anything. ${undo}`,
+          next: `The command shows each step, and asks before it does anything. ${undoHint}`,
         },
         otherHostsStep,
-        ...end,
+        ...finalCheckSteps,
       ],
     },
     {
@@ -206,7 +208,7 @@ function buildInPlaceProcedures(
       title: 'All hosts at once, over SSH',
       when: 'Your workstation reaches the hosts with ssh. The key and the credentials stay on the workstation.',
       steps: [
-        ...preparation.map((step): Step => ({ ...step, on: 'elsewhere' })),
+        ...preparationSteps.map((step): Step => ({ ...step, on: 'elsewhere' })),
         {
           title: 'Recover all hosts',
           on: 'elsewhere',
@@ -220,14 +222,14 @@ function buildInPlaceProcedures(
       title: 'Most hosts are gone',
       when: 'First stop etcd and the API server on all other hosts, and make sure that none restarts with its old disk. Otherwise two clusters would accept writes.',
       steps: [
-        ...preparation.map((step): Step => ({ ...step, on: 'first' })),
+        ...preparationSteps.map((step): Step => ({ ...step, on: 'first' })),
         {
           title: 'Create a cluster with only this host',
           on: 'first',
           command: commands.recover('--drop-other-members'),
-          next: `The command asks before it does anything. At the end it prints how the other hosts, or new ones, can join. ${undo}`,
+          next: `The command asks before it does anything. At the end it prints how the other hosts, or new ones, can join. ${undoHint}`,
         },
-        ...end,
+        ...finalCheckSteps,
       ],
     },
     {
@@ -235,25 +237,25 @@ function buildInPlaceProcedures(
       title: 'A member can still be read',
       when: 'Its data is newer than any backup, so only seconds of writes are lost. Do not use this to undo a bad write, because the member has that write too.',
       steps: [
-        ...preparation,
+        ...preparationSteps,
         {
           title: 'Recover from the data of that member',
           on: 'first',
           command: commands.goOnFromMember,
-          next: `Run this on the host of that member. Its data is first stored as a snapshot. ${undo}`,
+          next: `Run this on the host of that member. Its data is first stored as a snapshot. ${undoHint}`,
         },
         otherHostsStep,
-        ...end,
+        ...finalCheckSteps,
       ],
     },
-    ...(distribution === 'etcd' ? [buildDataDirProcedure(commands, preparation, hosts)] : []),
+    ...(distribution === 'etcd' ? [buildDataDirProcedure(commands, preparationSteps, hosts)] : []),
   ];
 }
 
 /** The procedure for an etcd that is started by neither a systemd unit nor a static pod. */
 function buildDataDirProcedure(
   commands: Commands,
-  preparation: readonly Step[],
+  preparationSteps: readonly Step[],
   hosts: readonly RecoveryHost[],
 ): Way {
   return {
@@ -261,7 +263,7 @@ function buildDataDirProcedure(
     title: 'Into a data directory',
     when: 'You want to start etcd on the snapshot yourself.',
     steps: [
-      ...preparation,
+      ...preparationSteps,
       {
         title: 'Create the data directory',
         on: 'first',
@@ -287,7 +289,7 @@ async function buildDistributionProcedures(
   summary: SnapshotSummary,
   distribution: Exclude<RecoveredDistribution, 'kubeadm' | 'etcd'>,
   commands: Commands,
-  preparation: readonly Step[],
+  preparationSteps: readonly Step[],
   hosts: readonly RecoveryHost[],
 ): Promise<Way[]> {
   const [firstHost] = hosts;
@@ -307,7 +309,7 @@ async function buildDistributionProcedures(
   const toSteps = (steps: readonly HandoverStep[]): Step[] =>
     steps.map(({ title, on, command, why }) => ({ title, on, command, next: why }));
   const isTalos = distribution === 'talos';
-  const write: Step = {
+  const writeSnapshotStep: Step = {
     title: 'Write the snapshot where the distribution expects it',
     on: isTalos ? 'elsewhere' : 'first',
     command: isTalos ? commands.recover('--distribution', distribution) : commands.recover(),
@@ -327,19 +329,25 @@ async function buildDistributionProcedures(
     0,
     procedure.commands.findIndex(({ command }) => command.includes('--cluster-reset')),
   );
-  const end = NODES[distribution];
+  const finalCheckSteps = FINAL_CHECK_STEPS[distribution];
   return [
     {
       name: 'snapshot',
       title: 'From this snapshot',
       when: 'etcd is down or contains bad data.',
-      steps: [...preparation, ...steps.slice(0, resetIndex), write, ...steps.slice(resetIndex), ...end],
+      steps: [
+        ...preparationSteps,
+        ...steps.slice(0, resetIndex),
+        writeSnapshotStep,
+        ...steps.slice(resetIndex),
+        ...finalCheckSteps,
+      ],
     },
     {
       name: 'member',
       title: 'A member can still be read',
       when: 'Its data is newer than any backup, so only seconds of writes are lost. Do not use this to undo a bad write, because the member has that write too.',
-      steps: [...toSteps(procedure.withoutBackup), ...end],
+      steps: [...toSteps(procedure.withoutBackup), ...finalCheckSteps],
     },
   ];
 }
@@ -348,8 +356,8 @@ async function buildDistributionProcedures(
  * Returns the path of etcd's configuration. The path of the attached token reveals a custom data directory.
  */
 function findEtcdConfigPath({ attachments }: SnapshotSummary, distribution: RecoveredDistribution): string {
-  const token = attachments.map(({ name }) => /^(.+)\/server\/token$/.exec(name)?.[1]).find(Boolean);
-  return `/${token ?? `var/lib/rancher/${distribution}`}/server/db/etcd/config`;
+  const dataDir = attachments.map(({ name }) => /^(.+)\/server\/token$/.exec(name)?.[1]).find(Boolean);
+  return `/${dataDir ?? `var/lib/rancher/${distribution}`}/server/db/etcd/config`;
 }
 
 function buildFinalCheckStep(command: string, on: RecoveryStep['on']): Step {
@@ -361,7 +369,7 @@ function buildFinalCheckStep(command: string, on: RecoveryStep['on']): Step {
   };
 }
 
-const NODES = {
+const FINAL_CHECK_STEPS = {
   k3s: [buildFinalCheckStep('k3s kubectl get nodes', 'first')],
   rke2: [
     buildFinalCheckStep(

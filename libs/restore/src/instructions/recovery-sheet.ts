@@ -1,6 +1,6 @@
 import { type CommandOptions, formatFields, suggestCommand } from '@etcd-kloset/errors';
 import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
-import { listSignInCommands, type StoreDescription } from './command-arguments.ts';
+import { listStoreAccessSetupCommands, type StoreDescription } from './command-arguments.ts';
 
 /**
  * Formats the page that an operator keeps outside the cluster. It has everything that a recovery needs except the secrets.
@@ -13,15 +13,15 @@ export function formatRecoverySheet(
   hosts: readonly string[] = [],
 ): string {
   const { address = 'STORE', id, kind, hasIdentity, ownerKeys = [] } = store;
-  const key = hasIdentity ? { keyFile: 'identity.txt' } : { passphraseFile: 'passphrase' };
-  const access: CommandOptions['snapshots'] & CommandOptions['recover'] = {
+  const keyOption = hasIdentity ? { keyFile: 'identity.txt' } : { passphraseFile: 'passphrase' };
+  const storeAccessOptions: CommandOptions['snapshots'] & CommandOptions['recover'] = {
     store: address,
     storeId: id,
     cluster,
-    ...key,
+    ...keyOption,
   };
   const ssh = hosts.join(',') || 'HOST1,HOST2,HOST3';
-  const labels = ownerKeys.flatMap(({ name, opensWith }) =>
+  const ownerKeyNames = ownerKeys.flatMap(({ name, opensWith }) =>
     (opensWith === 'identity') === hasIdentity ? name : [],
   );
   const indent = (commands: readonly string[]): string[] => commands.map((command) => `     ${command}`);
@@ -35,17 +35,17 @@ export function formatRecoverySheet(
       ['cluster', cluster],
       [
         'owner key',
-        `${hasIdentity ? 'an age identity' : 'a passphrase'}${labels.length === 0 ? '' : `: ${labels.join(' or ')}`}`,
+        `${hasIdentity ? 'an age identity' : 'a passphrase'}${ownerKeyNames.length === 0 ? '' : `: ${ownerKeyNames.join(' or ')}`}`,
       ],
       ['credentials', STORAGE_BACKENDS[kind].credentials],
       ['hosts', '`ssh HOST` must work, as root or as a user with passwordless sudo'],
     ]),
     '',
-    `1. On your workstation, put the release archive and the owner key, as ${Object.values(key).join()}, into a folder. Run there:`,
+    `1. On your workstation, put the release archive and the owner key, as ${Object.values(keyOption).join()}, into a folder. Run there:`,
     ...indent([
       'mkdir -p program && tar -xzf etcd-kloset-*.tar.gz -C program --strip-components=1 && export PATH="$PWD/program:$PATH"',
-      ...listSignInCommands(store),
-      suggestCommand('snapshots', [], access),
+      ...listStoreAccessSetupCommands(store),
+      suggestCommand('snapshots', [], storeAccessOptions),
     ]),
     ...(STORAGE_BACKENDS[kind].isBucket
       ? [
@@ -53,7 +53,7 @@ export function formatRecoverySheet(
         ]
       : []),
     '2. Recover the hosts that run etcd. The command shows its plan, and asks before it changes anything:',
-    ...indent([suggestCommand('recover', [], { ssh, ...access })]),
+    ...indent([suggestCommand('recover', [], { ssh, ...storeAccessOptions })]),
     '   - With continuous backup, add --time now to include the writes after the newest snapshot.',
     '   - If the hosts are lost, name new ones that have kubeadm, the kubelet and a container runtime.',
     '     Point the load balancer at them first.',

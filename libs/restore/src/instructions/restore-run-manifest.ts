@@ -16,17 +16,18 @@ interface RestoreRunFields extends Pick<RestorePointChoice, 'revision' | 'time'>
 /** Builds the YAML manifest of a RestoreRun that restores the volumes of a StatefulSet. */
 function buildRestoreRunManifest(fields: RestoreRunFields): string {
   const { name, namespace, cluster, store, snapshot, statefulSet, revision, time } = fields;
-  const position = time === undefined ? { revision } : { time: time === 'now' ? time : time.toISOString() };
+  const restorePointFields =
+    time === undefined ? { revision } : { time: time === 'now' ? time : time.toISOString() };
   return [
     'apiVersion: etcd-kloset.io/v1alpha1',
     'kind: RestoreRun',
     'metadata:',
-    ...formatFields('  ', { name, namespace }),
+    ...formatYamlFields('  ', { name, namespace }),
     'spec:',
     '  from:',
-    ...formatFields('    ', { cluster, store, snapshot, ...position }),
+    ...formatYamlFields('    ', { cluster, store, snapshot, ...restorePointFields }),
     '  into:',
-    ...formatFields('    ', { statefulSet }),
+    ...formatYamlFields('    ', { statefulSet }),
   ].join('\n');
 }
 
@@ -34,7 +35,7 @@ function buildRestoreRunManifest(fields: RestoreRunFields): string {
  * Writes each value as JSON. A string therefore stays on one line, where it cannot end a here-document, and
  * YAML cannot read a name such as `no` or `123` as another type.
  */
-function formatFields(indent: string, fields: Record<string, string | number | undefined>): string[] {
+function formatYamlFields(indent: string, fields: Record<string, string | number | undefined>): string[] {
   return Object.entries(fields)
     .filter(([, value]) => value !== undefined)
     .map(([field, value]) => `${indent}${field}: ${JSON.stringify(value)}`);
@@ -61,12 +62,15 @@ export function listRestoreRunProcedures(
       when:
         `The controller restores the volumes of the StatefulSet ${statefulSet} in the namespace ${namespace}. ` +
         'This needs the chart values `controller.restores.enabled` and `ownerKey.mountInApi`, and `allowRestores: true` in the rule of that namespace.',
-      steps: listSteps(name, manifest, target).map((step) => ({ ...step, on: 'elsewhere' as const })),
+      steps: listRestoreRunSteps(name, manifest, target).map((step) => ({
+        ...step,
+        on: 'elsewhere' as const,
+      })),
     },
   ];
 }
 
-function listSteps(name: string, manifest: string, { management, namespace }: DeclaredStatefulSet) {
+function listRestoreRunSteps(name: string, manifest: string, { management, namespace }: DeclaredStatefulSet) {
   const kubectl = `kubectl --namespace ${namespace}`;
   const run = `restorerun/${name}`;
   const user = `"$(kubectl auth whoami --output 'jsonpath={.status.userInfo.username}')"`;

@@ -39,23 +39,23 @@ export function estimateThaw(
 ): ThawEstimate {
   const frozenChunks = plan.cold.filter(({ state }) => state === 'frozen');
   const { bytes } = sumChunkSizes(frozenChunks);
-  const times = frozenChunks.map(({ storageClass }) =>
+  const retrievalTimes = frozenChunks.map(({ storageClass }) =>
     getTypicalRetrievalTime(storageClass, parameters.tier, bytes),
   );
-  const refusedBy = new Set(
-    frozenChunks.flatMap(({ storageClass }, i) => (times[i] === 'none' ? [storageClass!] : [])),
+  const classesWithoutTier = new Set(
+    frozenChunks.flatMap(({ storageClass }, i) => (retrievalTimes[i] === 'none' ? [storageClass!] : [])),
   );
-  const knownTimes = times.filter((time) => time !== undefined && time !== 'none');
-  const usualTime = knownTimes.length === times.length ? findSlowestTime(knownTimes) : undefined;
+  const knownTimes = retrievalTimes.filter((time) => time !== undefined && time !== 'none');
+  const usualTime = knownTimes.length === retrievalTimes.length ? findSlowestTime(knownTimes) : undefined;
   const requestedChunks = listChunksToRequest(plan, parameters.tier, now);
   return {
     ...parameters,
-    refusedBy: [...refusedBy].sort(),
+    refusedBy: [...classesWithoutTier].sort(),
     requests: requestedChunks.length,
     bytes,
     usual: usualTime,
     cost:
-      refusedBy.size > 0 || prices === undefined
+      classesWithoutTier.size > 0 || prices === undefined
         ? undefined
         : computeCost(plan, requestedChunks, parameters, prices),
   };
@@ -79,7 +79,7 @@ export function listChunksToRequest(plan: ThawPlan, tier: ThawTier, now = new Da
  * Selects the retrievals in progress that a faster tier may speed up. Their current tier is unknown, but the
  * server rejects a request that is no faster, free of charge.
  */
-export function listChunksToSpeedUp({ cold }: Pick<ThawPlan, 'cold'>, tier: ThawTier): ColdChunk[] {
+export function listRetrievalsToSpeedUp({ cold }: Pick<ThawPlan, 'cold'>, tier: ThawTier): ColdChunk[] {
   if (tier === 'bulk') return [];
   return cold.filter(
     ({ state, storageClass }) =>
@@ -107,25 +107,34 @@ function computeCost(
   plan: ThawPlan,
   requestedChunks: readonly ColdChunk[],
   { tier, days }: ThawParameters,
-  list: PriceList,
+  priceList: PriceList,
 ): ThawCost | undefined {
-  let requests = 0;
-  let retrieval = 0;
+  let requestCost = 0;
+  let retrievalCost = 0;
   for (const { storageClass, size, state } of requestedChunks) {
-    const price = list.thaw[storageClass ?? '']?.[tier];
+    const price = priceList.thaw[storageClass ?? '']?.[tier];
     if (price === undefined) return undefined;
-    requests += price.per1000Requests / 1000;
+    requestCost += price.per1000Requests / 1000;
     // Extending a thawed copy does not retrieve it again.
-    if (state === 'frozen') retrieval += (price.perGb * size) / GB;
+    if (state === 'frozen') retrievalCost += (price.perGb * size) / GB;
   }
   let readingCost = 0;
   for (const [storageClass, { bytes }] of plan.hotClasses) {
-    readingCost += ((list.read[storageClass] ?? 0) * bytes) / GB;
+    readingCost += ((priceList.read[storageClass] ?? 0) * bytes) / GB;
   }
-  const copies = ((sumChunkSizes(requestedChunks).bytes / GB) * list.copyGbMonth * days) / DAYS_OF_MONTH;
-  const { currency, source, asOf } = list;
-  const total = requests + retrieval + copies + readingCost;
-  return { currency, requests, retrieval, copies, reading: readingCost, total, prices: { source, asOf } };
+  const copyStorageCost =
+    ((sumChunkSizes(requestedChunks).bytes / GB) * priceList.copyGbMonth * days) / DAYS_OF_MONTH;
+  const { currency, source, asOf } = priceList;
+  const total = requestCost + retrievalCost + copyStorageCost + readingCost;
+  return {
+    currency,
+    requests: requestCost,
+    retrieval: retrievalCost,
+    copies: copyStorageCost,
+    reading: readingCost,
+    total,
+    prices: { source, asOf },
+  };
 }
 
 /** The range of typical durations. */
@@ -257,7 +266,7 @@ export function parsePriceList(text: string): PriceList {
   }
   if (!isRecord(value)) throw badPriceListError('it is not a JSON object');
   const { currency, source, asOf, copyGbMonth, thaw, read } = value;
-  if (!isText(currency) || !isText(source) || !isText(asOf)) {
+  if (!isShortNonEmptyString(currency) || !isShortNonEmptyString(source) || !isShortNonEmptyString(asOf)) {
     throw badPriceListError('currency, source and asOf must be strings');
   }
   if (!isPrice(copyGbMonth)) throw badPriceListError('copyGbMonth must be a price');
@@ -294,7 +303,7 @@ function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function isText(value: unknown): value is string {
+function isShortNonEmptyString(value: unknown): value is string {
   return typeof value === 'string' && value !== '' && value.length <= 200;
 }
 

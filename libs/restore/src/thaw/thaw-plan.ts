@@ -3,9 +3,9 @@ import {
   chunkName,
   type Cluster,
   listWithinMemoryLimit,
-  applyReplacementsToNeeds,
+  applyReplacementsToNeededObjects,
   type PlainRecord,
-  readPlainRecord,
+  readRecordWithoutDecrypting,
   readUnverifiedReplacements,
 } from '@etcd-kloset/kloset';
 import {
@@ -28,7 +28,7 @@ interface WantedParts {
 }
 
 /** Lists all chunks that a snapshot needs. The list in its record is not encrypted, so no key is required. */
-export function listRecordChunks({ needs }: Pick<PlainRecord, 'needs'>): WantedChunks {
+export function listChunksNeededByRecord({ needs }: Pick<PlainRecord, 'needs'>): WantedChunks {
   return new Map(needs.filter(({ kind }) => kind === 'chunk').map(({ digest, size }) => [digest, size]));
 }
 
@@ -37,9 +37,9 @@ export async function listChunksToRead(
   cluster: Pick<Cluster, 'store' | 'id'>,
   snapshot: string,
 ): Promise<WantedChunks> {
-  const { needs } = await readPlainRecord(cluster, snapshot);
-  return listRecordChunks(
-    applyReplacementsToNeeds(needs, await readUnverifiedReplacements(cluster, undefined, { needs })),
+  const { needs } = await readRecordWithoutDecrypting(cluster, snapshot);
+  return listChunksNeededByRecord(
+    applyReplacementsToNeededObjects(needs, await readUnverifiedReplacements(cluster, undefined, { needs })),
   );
 }
 
@@ -122,11 +122,11 @@ export async function planThaw(
 ): Promise<ThawPlan> {
   const { storage } = store;
   const { cold } = storage;
-  const isListed =
+  const needsListing =
     wantedChunks === 'all' ||
     (wantedChunks.size > 0 && (cold !== undefined || [...wantedChunks.values()].includes(undefined)));
   const listedObjects = new Map<string, ObjectInfo>();
-  if (isListed) {
+  if (needsListing) {
     for await (const info of listWithinMemoryLimit(storage, chunkName(id, ''), { signal }))
       listedObjects.set(info.name, info);
   }
@@ -142,7 +142,7 @@ export async function planThaw(
   for (const [name, wantedSize] of sizesByName) {
     const info = listedObjects.get(name);
     const size = wantedSize ?? info?.size;
-    if (size === undefined || (isListed && info?.size !== size)) lostNames.push(name);
+    if (size === undefined || (needsListing && info?.size !== size)) lostNames.push(name);
     else if (cold === undefined || cold.isReadable(info?.storageClass))
       hotChunks.push({ size, storageClass: info?.storageClass });
     else possiblyColdChunks.push({ name, size });
@@ -155,23 +155,23 @@ export async function planThaw(
   });
   const coldChunks: ColdChunk[] = [];
   await forEachConcurrently(possiblyColdChunks, STATUS_REQUESTS, async (chunk) => {
-    const now = await fetchChunkState(cold!, chunk, signal);
-    if (now === undefined) absentNames.push(chunk.name);
-    else if (now === 'hot') hotChunks.push({ size: chunk.size, storageClass: undefined });
-    else coldChunks.push(now);
+    const chunkState = await fetchChunkRetrievalState(cold!, chunk, signal);
+    if (chunkState === undefined) absentNames.push(chunk.name);
+    else if (chunkState === 'hot') hotChunks.push({ size: chunk.size, storageClass: undefined });
+    else coldChunks.push(chunkState);
   });
   return {
     url: storage.url,
     made: new Date(),
     hot: sumChunkSizes(hotChunks),
-    hotClasses: sumByClass(hotChunks),
+    hotClasses: sumByStorageClass(hotChunks),
     ...summarizeColdChunks(coldChunks),
     absent: absentNames.sort(),
   };
 }
 
 /** Fetches the current state of a chunk. Returns undefined if it does not exist. */
-export async function fetchChunkState(
+export async function fetchChunkRetrievalState(
   cold: ColdObjects,
   { name, version, size }: Pick<ColdChunk, 'name' | 'version' | 'size'>,
   signal: AbortSignal | undefined,
@@ -235,7 +235,7 @@ interface Sized {
   readonly storageClass: string | undefined;
 }
 
-function sumByClass(chunks: readonly Sized[]): Map<string, Amount> {
+function sumByStorageClass(chunks: readonly Sized[]): Map<string, Amount> {
   const sums = new Map<string, Amount>();
   for (const { size, storageClass } of chunks) {
     if (storageClass === undefined) continue;

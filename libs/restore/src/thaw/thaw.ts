@@ -5,13 +5,13 @@ import { preferAbortReason, SnapshotOperationError, type Progress } from '@etcd-
 import {
   listChunksToRequestAgain,
   listChunksToRequest,
-  listChunksToSpeedUp,
+  listRetrievalsToSpeedUp,
   estimateThaw,
 } from './estimate.ts';
 import {
   sumChunkSizes,
   type ColdChunk,
-  fetchChunkState,
+  fetchChunkRetrievalState,
   STATUS_REQUESTS,
   type ThawPlan,
 } from './thaw-plan.ts';
@@ -54,7 +54,7 @@ export async function thaw(
   const chunks =
     options.again === true
       ? listChunksToRequestAgain(plan.cold)
-      : [...listChunksToRequest(plan, parameters.tier), ...listChunksToSpeedUp(plan, parameters.tier)];
+      : [...listChunksToRequest(plan, parameters.tier), ...listRetrievalsToSpeedUp(plan, parameters.tier)];
   return requestThaw(cold, chunks, parameters, options);
 }
 
@@ -149,34 +149,34 @@ export async function waitUntilThawed(
     });
   };
   reportProgress();
-  for (let pause = firstPauseMs; ; pause = Math.min(longestPauseMs, pause * 1.5)) {
+  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(longestPauseMs, pauseMs * 1.5)) {
     if (await runIgnoringOutages(pollOnce)) return;
-    await pauseFor(pause, signal);
+    await pauseFor(pauseMs, signal);
   }
 
   /** @returns whether all chunks are readable and will stay so */
   async function pollOnce(): Promise<boolean> {
     const refreshedChunks = new Map(waitingChunks.map((chunk) => [chunk.name, chunk]));
-    await refreshChunkRetrievalStates(cold!, waitingChunks, signal, (now) => {
-      refreshedChunks.set(now.name, now);
-      if (now.state !== 'thawed') return;
-      refreshedChunks.delete(now.name);
-      readyChunks.push(now);
+    await refreshChunkRetrievalStates(cold!, waitingChunks, signal, (refreshedChunk) => {
+      refreshedChunks.set(refreshedChunk.name, refreshedChunk);
+      if (refreshedChunk.state !== 'thawed') return;
+      refreshedChunks.delete(refreshedChunk.name);
+      readyChunks.push(refreshedChunk);
       reportProgress();
     }).finally(() => (waitingChunks = [...refreshedChunks.values()]));
-    const expiringChunks = listChunksToRequestAgain([...readyChunks, ...waitingChunks]);
-    await requestThaw(cold!, expiringChunks, parameters, { signal });
+    const chunksToRequestAgain = listChunksToRequestAgain([...readyChunks, ...waitingChunks]);
+    await requestThaw(cold!, chunksToRequestAgain, parameters, { signal });
     if (waitingChunks.length > 0) return false;
     // The expiring copies have been extended. Accept whatever expiry the server now reports, since nothing
     // more can be done.
-    readyChunks = readyChunks.filter((chunk) => !expiringChunks.includes(chunk));
-    waitingChunks = expiringChunks;
-    await refreshChunkRetrievalStates(cold!, expiringChunks, signal, (now) => {
-      if (now.state !== 'thawed') return;
-      waitingChunks = waitingChunks.filter(({ name }) => name !== now.name);
-      readyChunks.push({ ...now, until: undefined });
+    readyChunks = readyChunks.filter((chunk) => !chunksToRequestAgain.includes(chunk));
+    waitingChunks = chunksToRequestAgain;
+    await refreshChunkRetrievalStates(cold!, chunksToRequestAgain, signal, (refreshedChunk) => {
+      if (refreshedChunk.state !== 'thawed') return;
+      waitingChunks = waitingChunks.filter(({ name }) => name !== refreshedChunk.name);
+      readyChunks.push({ ...refreshedChunk, until: undefined });
     });
-    if (expiringChunks.length > 0) reportProgress();
+    if (chunksToRequestAgain.length > 0) reportProgress();
     return waitingChunks.length === 0;
   }
 }
@@ -185,9 +185,9 @@ export async function waitUntilThawed(
  * Ignores temporary storage errors. A short outage should not end a wait of hours, and the next poll tries
  * again.
  */
-async function runIgnoringOutages(round: () => Promise<boolean>): Promise<boolean> {
+async function runIgnoringOutages(poll: () => Promise<boolean>): Promise<boolean> {
   try {
-    return await round();
+    return await poll();
   } catch (error) {
     if (isStorageError(error) && error.retryable) return false;
     throw error;
@@ -205,9 +205,9 @@ async function refreshChunkRetrievalStates(
   onChunk: (chunk: ColdChunk) => void,
 ): Promise<void> {
   await forEachConcurrently(chunks, STATUS_REQUESTS, async (chunk) => {
-    const now = await fetchChunkState(cold, chunk, signal);
-    if (now === undefined) throw chunkDeletedError(chunk.name);
-    onChunk(now === 'hot' ? { ...chunk, state: 'thawed', until: undefined } : now);
+    const refreshedChunk = await fetchChunkRetrievalState(cold, chunk, signal);
+    if (refreshedChunk === undefined) throw chunkDeletedError(chunk.name);
+    onChunk(refreshedChunk === 'hot' ? { ...chunk, state: 'thawed', until: undefined } : refreshedChunk);
   });
 }
 

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { type AttachmentFile, MAX_ATTACHED_BYTES } from '../attachments/validate-attachments.ts';
-import { isSafeName } from '../attachments/safe-name.ts';
+import { isSafeAttachmentName } from '../attachments/safe-name.ts';
 import { PackedError } from './decompress.ts';
 
 /** A real snapshot archive has far fewer files than this. */
@@ -28,7 +28,7 @@ export class ArchiveFiles {
   async add(entryName: string, size: number, parts: AsyncIterable<Uint8Array>): Promise<void> {
     // RKE writes absolute names.
     const name = path.posix.normalize(entryName).replace(/^\//, '');
-    if (!isSafeName(name)) this.recordSkippedFile(entryName, 'unsafe name');
+    if (!isSafeAttachmentName(name)) this.recordSkippedFile(entryName, 'unsafe name');
     else if (this.#names.has(name)) this.recordSkippedFile(entryName, 'another attachment has this name');
     else if (size > this.#freeBytes) this.recordSkippedFile(entryName, 'over the limit of 64 MiB');
     else {
@@ -49,7 +49,7 @@ export class ArchiveFiles {
   }
 }
 
-export function formatNames(names: readonly string[]): string {
+export function summarizeEntryNames(names: readonly string[]): string {
   if (names.length === 0) return 'it is empty';
   return names.slice(0, 5).join(', ') + (names.length > 5 ? `, and ${names.length - 5} more` : '');
 }

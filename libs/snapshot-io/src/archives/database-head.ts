@@ -18,7 +18,8 @@ export function inspectDatabaseHead(head: Uint8Array): DatabaseHead {
     return { is: 'database', bytes: highWater * pageSize };
   } catch (error) {
     if (!(error instanceof BoltError)) throw error;
-    if (!hasMagic(head)) return { is: 'something-else', reason: 'it does not start with a bbolt header' };
+    if (!hasBboltMagic(head))
+      return { is: 'something-else', reason: 'it does not start with a bbolt header' };
     return { is: error.code === 'bbolt.truncated' ? 'cut-off' : 'damaged', reason: error.message };
   }
 }
@@ -27,6 +28,6 @@ const MAGIC = Buffer.from([0xed, 0xda, 0x0c, 0xed]);
 const MAGIC_AT = 16;
 
 /** Checks for bbolt's magic number, which distinguishes a corrupt database from an unrelated file. */
-function hasMagic(head: Uint8Array): boolean {
+function hasBboltMagic(head: Uint8Array): boolean {
   return MAGIC.equals(head.subarray(MAGIC_AT, MAGIC_AT + MAGIC.length));
 }

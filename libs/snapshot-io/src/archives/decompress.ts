@@ -18,7 +18,7 @@ export type Parts = AsyncGenerator<Uint8Array, void, undefined>;
  */
 const LZW_OF_DATABASE = [0x00, 0x01, 0x08];
 
-export function detectPackingByMagic(head: Uint8Array): Exclude<Packing, 'tar'> {
+export function detectCompressionByMagic(head: Uint8Array): Exclude<Packing, 'tar'> {
   const beginsWith = (bytes: readonly number[]): boolean => bytes.every((byte, at) => head[at] === byte);
   if (beginsWith([0x1f, 0x8b])) return 'gzip';
   if (beginsWith([0x28, 0xb5, 0x2f, 0xfd])) return 'zstd';
@@ -55,11 +55,11 @@ const PART_BYTES = 1024 * 1024;
 export async function* decompressParts(packed: Parts, packing: Exclude<Packing, 'zip' | 'tar'>): Parts {
   if (packing === 'none') yield* packed;
   else if (packing === 'lzw') yield* translateUnpackingErrors(unpackLzw(packed));
-  else yield* translateUnpackingErrors(pipeThroughZlib(packed, packing));
+  else yield* translateUnpackingErrors(pipeThroughDecompressor(packed, packing));
 }
 
 /** Reads a file or a pipe to its end. The handle's own stream would close the handle when it is abandoned. */
-export async function* readParts(handle: FileHandle): Parts {
+export async function* readFileInParts(handle: FileHandle): Parts {
   const buffer = Buffer.allocUnsafe(PART_BYTES);
   for (;;) {
     const { bytesRead } = await handle.read(buffer, 0, PART_BYTES, null);
@@ -76,7 +76,7 @@ export function toReadable(parts: Parts): Readable {
   return Readable.from(copyEachPart(), { highWaterMark: 1 });
 }
 
-function pipeThroughZlib(packed: Parts, packing: 'gzip' | 'zlib' | 'zstd'): AsyncIterable<Buffer> {
+function pipeThroughDecompressor(packed: Parts, packing: 'gzip' | 'zlib' | 'zstd'): AsyncIterable<Buffer> {
   const options = { chunkSize: PART_BYTES };
   const decompressor: Transform = {
     gzip: () => createGunzip(options),

@@ -1,6 +1,6 @@
 import { pipeline } from 'node:stream';
 import { extract, type Header } from 'tar-stream';
-import { type ArchiveFiles, formatNames, MAX_ENTRIES } from './archive-attachments.ts';
+import { type ArchiveFiles, summarizeEntryNames, MAX_ENTRIES } from './archive-attachments.ts';
 import { inspectDatabaseHead, HEAD_BYTES } from './database-head.ts';
 import {
   NotOneSnapshot,
@@ -45,7 +45,7 @@ export async function findDatabaseInTar(archive: Parts, otherFiles: ArchiveFiles
 
   const database = await findNextDatabase();
   if (database === undefined)
-    throw new NotOneSnapshot(`none of the files in it is a database: ${formatNames(names)}`);
+    throw new NotOneSnapshot(`none of the files in it is a database: ${summarizeEntryNames(names)}`);
   const { name, mtime, size } = database.header;
   return {
     name,

@@ -1,7 +1,7 @@
 import { type FileHandle } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
 import { type Entry, type ZipFile } from 'yauzl';
-import { type ArchiveFiles, formatNames, MAX_ENTRIES } from './archive-attachments.ts';
+import { type ArchiveFiles, summarizeEntryNames, MAX_ENTRIES } from './archive-attachments.ts';
 import { inspectDatabaseHead, HEAD_BYTES } from './database-head.ts';
 import {
   readFirstBytesAndClose,
@@ -47,8 +47,8 @@ export async function findDatabaseInZip(handle: FileHandle, otherFiles: ArchiveF
     const names = (entry === undefined ? entries : databaseEntries).map(getEntryName);
     throw new NotOneSnapshot(
       entry === undefined
-        ? `none of the files in it is a database: ${formatNames(names)}`
-        : `there are ${databaseEntries.length} databases in it: ${formatNames(names)}`,
+        ? `none of the files in it is a database: ${summarizeEntryNames(names)}`
+        : `there are ${databaseEntries.length} databases in it: ${summarizeEntryNames(names)}`,
     );
   }
   for (const otherEntry of entries)
@@ -84,12 +84,12 @@ async function* readZipEntry(zip: ZipFile, entry: Entry): AsyncGenerator<Uint8Ar
       throw new Error(`${getEntryName(entry)} is encrypted or uses an unsupported compression method`);
     return zip.openReadStreamPromise(entry);
   });
-  let sum = 0;
+  let actualCrc = 0;
   for await (const part of translateUnpackingErrors(stream as AsyncIterable<Buffer>)) {
-    sum = crc32(part, sum);
+    actualCrc = crc32(part, actualCrc);
     yield part;
   }
-  if (sum !== entry.crc32) {
+  if (actualCrc !== entry.crc32) {
     throw new PackedError(
       `its compressed or archived data is invalid (${getEntryName(entry)} fails its CRC-32 check)`,
       {

@@ -94,27 +94,28 @@ class LzwDecoder {
       }
       // Strings are written backwards. A code that is not yet in the table is the previous string plus its
       // first byte.
-      const isNew = code === nextCode && lastCode !== NONE;
+      const isNotYetInTable = code === nextCode && lastCode !== NONE;
       // Once the table is full, its last code is an ordinary entry.
       const highestKnownCode = nextCode === LONGEST - 1 ? nextCode : nextCode - 1;
-      if (!isNew && code > highestKnownCode) throw new LzwError(`the code ${code} is not in the table`);
-      const length = isNew ? lengths[lastCode]! + 1 : lengths[code]!;
+      if (!isNotYetInTable && code > highestKnownCode)
+        throw new LzwError(`the code ${code} is not in the table`);
+      const length = isNotYetInTable ? lengths[lastCode]! + 1 : lengths[code]!;
       let writeOffset = filledBytes + length;
-      let string = code;
-      if (isNew) {
+      let currentCode = code;
+      if (isNotYetInTable) {
         writeOffset--;
-        string = lastCode;
+        currentCode = lastCode;
       }
-      while (string >= LITERALS) {
-        output[--writeOffset] = suffix[string]!;
-        string = prefix[string]!;
+      while (currentCode >= LITERALS) {
+        output[--writeOffset] = suffix[currentCode]!;
+        currentCode = prefix[currentCode]!;
       }
-      output[--writeOffset] = string;
+      output[--writeOffset] = currentCode;
       filledBytes += length;
-      if (isNew) output[filledBytes - 1] = string;
+      if (isNotYetInTable) output[filledBytes - 1] = currentCode;
       if (lastCode !== NONE) {
         prefix[nextCode] = lastCode;
-        suffix[nextCode] = string;
+        suffix[nextCode] = currentCode;
         lengths[nextCode] = lengths[lastCode]! + 1;
       }
       lastCode = code;

@@ -9,10 +9,10 @@ import {
   NotOneSnapshot,
   PackedError,
   type Packing,
-  detectPackingByMagic,
+  detectCompressionByMagic,
   type Parts,
   peekFirstBytes,
-  readParts,
+  readFileInParts,
   decompressParts,
 } from './decompress.ts';
 import { findDatabaseInZip } from './find-database-in-zip.ts';
@@ -61,14 +61,14 @@ export async function openPackedFile(
     attached = [],
   }: { readonly input?: Readable | undefined; readonly attached?: readonly AttachmentFile[] } = {},
 ): Promise<PackedFile> {
-  const source = input === undefined ? await openFile(file) : wrapStream(input);
+  const source = input === undefined ? await openFile(file) : createSourceFromStream(input);
   try {
     const { regular, close } = source;
     const otherFiles = new ArchiveFiles(attached);
     const sharedFields = { file, modified: regular?.modified, others: otherFiles, close };
     const { head, parts: rawParts } = await peekFirstBytes(source.parts, HEAD_BYTES);
     if (head.length === 0) throw badFileError(`${file} is empty`);
-    const packing = await detectPacking(head);
+    const packing = await detectCompressionFormat(head);
     if (packing === 'zip') {
       if (regular === undefined) throw zipFromPipeError(file);
       const { name, parts, ...entry } = await findDatabaseInZip(regular.handle, otherFiles);
@@ -116,7 +116,7 @@ async function openFile(file: string): Promise<Source> {
   const handle = await open(file, 'r').catch((cause: unknown) => {
     throw badFileError(`${file} cannot be opened`, cause);
   });
-  const source = { parts: readParts(handle), close: () => handle.close() };
+  const source = { parts: readFileInParts(handle), close: () => handle.close() };
   try {
     const stat = await handle.stat();
     if (stat.isFIFO()) return source;
@@ -128,7 +128,7 @@ async function openFile(file: string): Promise<Source> {
   }
 }
 
-function wrapStream(input: Readable): Source {
+function createSourceFromStream(input: Readable): Source {
   return {
     parts: input[Symbol.asyncIterator]() as Parts,
     close: () => Promise.resolve(void input.destroy()),
@@ -136,11 +136,14 @@ function wrapStream(input: Readable): Source {
 }
 
 /** Some text files start like a zlib stream, so zlib is assumed only if decompression can begin. */
-async function detectPacking(head: Buffer): Promise<Exclude<Packing, 'tar'>> {
-  const packing = detectPackingByMagic(head);
+async function detectCompressionFormat(head: Buffer): Promise<Exclude<Packing, 'tar'>> {
+  const packing = detectCompressionByMagic(head);
   if (packing !== 'zlib') return packing;
   try {
-    await readFirstBytesAndClose(decompressParts(wrapStream(Readable.from([head])).parts, packing), 1);
+    await readFirstBytesAndClose(
+      decompressParts(createSourceFromStream(Readable.from([head])).parts, packing),
+      1,
+    );
     return packing;
   } catch (error) {
     if (!(error instanceof PackedError)) throw error;
@@ -211,8 +214,8 @@ function toHex(text: string): string {
 
 /** The error for content that is not an etcd database. It names the format when the first bytes show it. */
 export function notADatabaseError(file: string, head: Uint8Array, reason: string): SnapshotOperationError {
-  const start = Buffer.from(head.subarray(0, 32)).toString('hex');
-  if (start.startsWith(toHex('SQLite format 3'))) {
+  const headHex = Buffer.from(head.subarray(0, 32)).toString('hex');
+  if (headHex.startsWith(toHex('SQLite format 3'))) {
     return new SnapshotOperationError(
       'import.bad-file',
       `${file} is an SQLite database, not an etcd snapshot`,
@@ -222,10 +225,11 @@ export function notADatabaseError(file: string, head: Uint8Array, reason: string
       },
     );
   }
-  const [, formatName, unpack] = OTHER_FORMATS.find(([signature]) => start.startsWith(signature)) ?? [];
+  const [, formatName, unpackCommand] =
+    OTHER_FORMATS.find(([signature]) => headHex.startsWith(signature)) ?? [];
   if (formatName === undefined) return badFileError(`${file} is not an etcd database: ${reason}`);
   return new SnapshotOperationError('import.bad-file', `${file} is ${formatName}, which import cannot read`, {
-    advice: `Pipe it in: ${unpack!} | etcd-kloset import - --time TIME`,
+    advice: `Pipe it in: ${unpackCommand!} | etcd-kloset import - --time TIME`,
   });
 }
 

@@ -34,20 +34,20 @@ export interface PresetPaths {
 }
 
 /**
- * @param malformed receives the configuration files that are not valid YAML. The usual paths are assumed in their place.
+ * @param malformedFileErrors receives the configuration files that are not valid YAML. The usual paths are assumed in their place.
  * @throws HostError when a configuration file cannot be read
  */
 export async function listPresetPaths(
   preset: AttachPreset,
   host: HostFiles,
-  malformed: HostError[],
+  malformedFileErrors: HostError[],
 ): Promise<PresetPaths> {
   switch (preset) {
     case 'kubeadm':
-      return findKubeadmPaths(host, malformed);
+      return findKubeadmPaths(host, malformedFileErrors);
     case 'k3s':
     case 'rke2':
-      return findRancherPaths(preset, host, malformed);
+      return findRancherPaths(preset, host, malformedFileErrors);
     case 'openshift':
       return findOpenShiftPaths(host);
   }
@@ -56,17 +56,17 @@ export async function listPresetPaths(
 const KUBERNETES = 'etc/kubernetes';
 const KUBELET = 'var/lib/kubelet';
 
-async function findKubeadmPaths(host: HostFiles, malformed: HostError[]): Promise<PresetPaths> {
+async function findKubeadmPaths(host: HostFiles, malformedFileErrors: HostError[]): Promise<PresetPaths> {
   const recordMalformedFile = (error: unknown): void => {
     if (!(error instanceof HostError) || error.code !== 'host.malformed') throw error;
-    malformed.push(error);
+    malformedFileErrors.push(error);
   };
-  const manifests =
+  const manifestsFolder =
     (await findStaticPodFolder(host).catch(recordMalformedFile)) ?? `/${KUBERNETES}/manifests`;
   const problems: HostError[] = [];
   const apiServer = await findApiServerPod(
     host,
-    await readManifestFolder(host, manifests, problems),
+    await readManifestFolder(host, manifestsFolder, problems),
     problems,
   );
   // A malformed manifest may be that of the API server.
@@ -74,7 +74,7 @@ async function findKubeadmPaths(host: HostFiles, malformed: HostError[]): Promis
   return {
     essential: [`${KUBERNETES}/pki`],
     usual: [
-      toAttachmentName(manifests),
+      toAttachmentName(manifestsFolder),
       ...['admin', 'controller-manager', 'scheduler', 'kubelet'].map((name) => `${KUBERNETES}/${name}.conf`),
       // Without these the kubelet starts no static pod.
       `${KUBELET}/config.yaml`,
@@ -98,9 +98,9 @@ async function findKubeadmPaths(host: HostFiles, malformed: HostError[]): Promis
 async function findRancherPaths(
   program: Distribution,
   host: HostFiles,
-  malformed: HostError[],
+  malformedFileErrors: HostError[],
 ): Promise<PresetPaths> {
-  const { folder, config, apiServerReads } = await readServerSettings(host, program, malformed);
+  const { folder, config, apiServerReads } = await readServerSettings(host, program, malformedFileErrors);
   const { possible, ...paths } = listRancherPaths(program, toAttachmentName(folder));
   return {
     ...paths,
@@ -113,14 +113,14 @@ function listRancherPaths(
   program: Distribution,
   dataDir = `var/lib/rancher/${program}`,
 ): Omit<PresetPaths, 'named'> {
-  const server = `${dataDir}/server`;
+  const serverDir = `${dataDir}/server`;
   const unit = SERVICES[program];
   return {
     // The token encrypts the CA keys inside etcd, so a snapshot is useless without it.
-    essential: [`${server}/token`],
-    usual: [`${server}/cred`, `${server}/tls`],
+    essential: [`${serverDir}/token`],
+    usual: [`${serverDir}/cred`, `${serverDir}/tls`],
     possible: [
-      `${server}/agent-token`,
+      `${serverDir}/agent-token`,
       // This folder has config.yaml, registries.yaml and the files that they refer to.
       `etc/rancher/${program}`,
       // The cluster uses this password to recognise a node that rejoins under the same name.
@@ -144,7 +144,7 @@ function toAttachmentName(file: string): string {
 async function findOpenShiftPaths(host: HostFiles): Promise<PresetPaths> {
   const folder = `${KUBERNETES}/static-pod-resources`;
   const names = await listHostFolder(host, folder);
-  const findNewestPodRevision = (pod: string): string => {
+  const findNewestRevisionFolder = (pod: string): string => {
     const revisions = names
       .map((name) => new RegExp(`^${pod}-(\\d+)$`).exec(name)?.[1])
       .filter((revision) => revision !== undefined)
@@ -152,8 +152,8 @@ async function findOpenShiftPaths(host: HostFiles): Promise<PresetPaths> {
     return `${folder}/${pod}-${revisions.length === 0 ? 'N' : Math.max(...revisions)}`;
   };
   return {
-    essential: [findNewestPodRevision('kube-apiserver-pod')],
-    usual: ['kube-controller-manager-pod', 'kube-scheduler-pod', 'etcd-pod'].map(findNewestPodRevision),
+    essential: [findNewestRevisionFolder('kube-apiserver-pod')],
+    usual: ['kube-controller-manager-pod', 'kube-scheduler-pod', 'etcd-pod'].map(findNewestRevisionFolder),
     possible: [],
     named: [],
   };

@@ -1,5 +1,5 @@
 /** Whether a file of this name can be written without leaving the folder of attachments. */
-export function isSafeName(name: string): boolean {
+export function isSafeAttachmentName(name: string): boolean {
   return (
     !/[\0\\]/.test(name) && name.split('/').every((part) => part !== '' && part !== '.' && part !== '..')
   );

@@ -15,7 +15,7 @@ export interface AttachmentFile {
   readonly wholePath?: boolean | undefined;
   /** Set if the name is a symbolic link: the name of its target in the same folder. */
   readonly linkTo?: string | undefined;
-  /** The bytes are the result of `encryptForOwner`. A restore decrypts them. */
+  /** The bytes are the result of `encryptOwnerOnlyAttachment`. A restore decrypts them. */
   readonly encrypted?: boolean | undefined;
 }
 
@@ -52,7 +52,7 @@ export function badAttachmentError(
  * @param entries the names in the folder
  * @throws SnapshotOperationError `backup.bad-attachment`
  */
-export function requireOrdinaryFolder(folder: string, entries: readonly string[]): void {
+export function requireNotDataDirOrStore(folder: string, entries: readonly string[]): void {
   if (entries.includes('snap') && entries.includes('wal')) {
     throw badAttachmentError(
       `${folder} is an etcd data directory, which the snapshot already covers`,

@@ -2,7 +2,7 @@ import { createHash, subtle } from 'node:crypto';
 import {
   chunkName,
   readObject,
-  requireDigest,
+  requireMatchingDigest,
   type RowChunk,
   checkChunkFitsMemory,
 } from '@etcd-kloset/kloset';
@@ -26,12 +26,12 @@ export function createChunkOpener(
 }
 
 /**
- * Returns a function that downloads a chunk and passes it to `work`. It rejects objects larger than the
+ * Returns a function that downloads a chunk and passes it to `processChunk`. It rejects objects larger than the
  * record says.
  */
 export function createChunkReader<Done>(
   { cluster, map }: Pick<OpenedSnapshot, 'cluster' | 'map'>,
-  work: (chunk: OpenJob) => Promise<Done>,
+  processChunk: (chunk: OpenJob) => Promise<Done>,
 ): (digest: string) => Promise<Done> {
   const { ring, id } = cluster;
   const privateKeys = ring.epochs.map(({ epoch }) => [epoch, ring.dataPrivateKey(epoch)] as const);
@@ -43,13 +43,13 @@ export function createChunkReader<Done>(
   return async (digest) => {
     const name = chunkName(id, digest);
     return readObject(cluster.store, name, sizes.get(digest) ?? MAX_ATTACHMENT_CHUNK_BYTES, async (bytes) => {
-      const tooLarge = checkChunkFitsMemory(bytes, name);
-      if (tooLarge !== undefined) {
+      const tooLargeError = checkChunkFitsMemory(bytes, name);
+      if (tooLargeError !== undefined) {
         // A corrupt header may declare any size, so report corruption first.
-        requireDigest(bytes, digest, name);
-        throw tooLarge;
+        requireMatchingDigest(bytes, digest, name);
+        throw tooLargeError;
       }
-      return work({ kind: 'open', bytes, digest, name, store: ring.store, cluster: id, privateKeys });
+      return processChunk({ kind: 'open', bytes, digest, name, store: ring.store, cluster: id, privateKeys });
     });
   };
 }
@@ -150,11 +150,11 @@ export class RowChunks<Opened, Decoded> {
         (a, b) => chunks[a]!.firstMain - chunks[b]!.firstMain || chunks[a]!.firstSub - chunks[b]!.firstSub,
       );
     this.#rowsLeft = Uint32Array.from(chunks, ({ live, rows }) =>
-      live === undefined ? rows : countBits(live),
+      live === undefined ? rows : countSetBits(live),
     );
     for (const [chunk, { digest }] of chunks.entries())
       if (decodedChunks?.has(digest) === true) this.#decoded.set(chunk, decodedChunks.get(digest)!);
-    this.#openAhead();
+    this.#prefetchChunks();
   }
 
   /** The chunk, if it was decoded already. */
@@ -169,7 +169,7 @@ export class RowChunks<Opened, Decoded> {
     this.#opening.delete(chunk);
     this.#openedChunks.set(chunk, openedChunk);
     this.#decoded.set(chunk, decodedChunk);
-    this.#openAhead();
+    this.#prefetchChunks();
     return decodedChunk;
   }
 
@@ -190,7 +190,7 @@ export class RowChunks<Opened, Decoded> {
     return size >= READ_AHEAD.most || (size >= READ_AHEAD.least && bytes >= READ_AHEAD.bytes);
   }
 
-  #openAhead(): void {
+  #prefetchChunks(): void {
     while (this.#next < this.#order.length && !this.#isReadAheadFull()) {
       const chunk = this.#order[this.#next++]!;
       if (this.#decoded.has(chunk) || this.#rowsLeft[chunk] === 0) continue;
@@ -202,7 +202,7 @@ export class RowChunks<Opened, Decoded> {
   }
 }
 
-function countBits(bits: Uint8Array): number {
+function countSetBits(bits: Uint8Array): number {
   let count = 0;
   for (let byte of bits) for (; byte !== 0; byte &= byte - 1) count++;
   return count;

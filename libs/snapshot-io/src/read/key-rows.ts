@@ -2,7 +2,7 @@ import {
   decodeRowsPayload,
   iterateLiveRows,
   type LoadTable,
-  readKeySection,
+  readChunkIndexSection,
   rowMismatchError,
 } from '@etcd-kloset/kloset';
 import { createEventLoopYielder } from '../abortable.ts';
@@ -21,13 +21,13 @@ const KEY_BYTES_PER_ROW = 128;
 export async function forEachKeyRow(
   { cluster, map: { rowChunks }, decodedChunks }: Pick<OpenedSnapshot, 'cluster' | 'map' | 'decodedChunks'>,
   loadTable: LoadTable,
-  take: KeyRowVisitor,
+  visit: KeyRowVisitor,
   signal?: AbortSignal,
 ): Promise<void> {
   const chunksByDigest = new Map(rowChunks.map((chunk) => [chunk.digest, chunk]));
   const chunks = new RowChunks(
     rowChunks,
-    (digest) => readKeySection(cluster, chunksByDigest.get(digest)!, signal),
+    (digest) => readChunkIndexSection(cluster, chunksByDigest.get(digest)!, signal),
     (index) => decodeRowsPayload(index, undefined),
     undefined,
     decodedChunks,
@@ -41,7 +41,7 @@ export async function forEachKeyRow(
       const row = block.index[i]!;
       const rows = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
       if (row >= rows.count) throw rowMismatchError(rowChunks[chunk]!.digest, row);
-      take(rows, row, chunk, block, i);
+      visit(rows, row, chunk, block, i);
       chunks.markRowConsumed(chunk);
     }
   }

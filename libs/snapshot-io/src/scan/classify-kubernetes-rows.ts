@@ -1,6 +1,6 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { createEmptyFields, type KeyValueFields, parseCanonicalKeyValue } from '@etcd-kloset/mvcc';
-import { listKeyRoots } from '@etcd-kloset/kubernetes/resources';
+import { listFirstKeySegmentsOfKind } from '@etcd-kloset/kubernetes/resources';
 
 /**
  * The default key prefixes of kube-apiserver and of OpenShift's API servers. Every key under them counts as a
@@ -84,7 +84,7 @@ export class KubernetesRows {
     if (matchedPrefix === undefined) return this.#undecided;
     if (!isEncrypted(bytes, fields.valueStart, fields.valueEnd)) return matchedPrefix.plainClass;
     const path = { start: keyStart + matchedPrefix.bytes.length, end: keyEnd };
-    return this.#encryptedRowClass(
+    return this.#findOrAddEncryptedRowClass(
       matchedPrefix.text,
       parseEncryptionPrefix(bytes, path, getValueSpan(fields)),
     );
@@ -93,8 +93,8 @@ export class KubernetesRows {
   /**
    * Whether rows of this class must be classified again, because more prefixes have been discovered since.
    */
-  needsReclassification(number: number): boolean {
-    const rowClass = this.classes[number]!;
+  needsReclassification(classNumber: number): boolean {
+    const rowClass = this.classes[classNumber]!;
     return rowClass.prefix === undefined && rowClass.knownPrefixes < this.#prefixes.length;
   }
 
@@ -123,14 +123,14 @@ export class KubernetesRows {
     return prefix;
   }
 
-  #encryptedRowClass(prefix: string, encryptedValues: EncryptedValues): number {
+  #findOrAddEncryptedRowClass(prefix: string, encryptedValues: EncryptedValues): number {
     const knownClass = this.#encryptions.get(buildEncryptionClassKey(prefix, encryptedValues));
     if (knownClass !== undefined) return knownClass;
     const encryption = this.#encryptions.size < MAX_ENCRYPTIONS ? encryptedValues : OTHER_CLASS;
-    const name = buildEncryptionClassKey(prefix, encryption);
-    const number = this.#encryptions.get(name) ?? this.classes.push({ prefix, encryption }) - 1;
-    this.#encryptions.set(name, number);
-    return number;
+    const classKey = buildEncryptionClassKey(prefix, encryption);
+    const classNumber = this.#encryptions.get(classKey) ?? this.classes.push({ prefix, encryption }) - 1;
+    this.#encryptions.set(classKey, classNumber);
+    return classNumber;
   }
 }
 
@@ -179,9 +179,9 @@ export function inferApiServerPrefix(bytes: Uint8Array, key: Span, value: Span):
   const keyPaths = findExpectedKeyPaths(bytes, value);
   if (keyPaths === undefined) return undefined;
   const parts = toLatin1(bytes, key.start, key.end).split('/');
-  const lastIndex = parts.length - 1 - keyPaths.partsBelow;
+  const maxResourceIndex = parts.length - 1 - keyPaths.partsBelow;
   const isKnownResourceSegment = (part: string, i: number): boolean =>
-    i <= lastIndex && keyPaths.names.includes(part);
+    i <= maxResourceIndex && keyPaths.names.includes(part);
   // Prefer to treat the first component as the prefix, even if it is named like a resource. Otherwise the
   // prefix is "/".
   const resourceIndex = parts.findIndex((part, i) => i >= 2 && isKnownResourceSegment(part, i));
@@ -224,7 +224,10 @@ function findExpectedKeyPaths(bytes: Uint8Array, { start, end }: Span): Expected
     const [, apiVersion, kind] = TYPE_META.exec(readValueHead()) ?? [];
     if (apiVersion === undefined || kind === undefined) return undefined;
     const group = apiVersion.split('/', 1)[0]!;
-    return { names: [...listKeyRoots(kind), ...(group.includes('.') ? [group] : [])], partsBelow: 1 };
+    return {
+      names: [...listFirstKeySegmentsOfKind(kind), ...(group.includes('.') ? [group] : [])],
+      partsBelow: 1,
+    };
   }
   if (startsWith(bytes, start, end, JSON_OBJECT)) {
     const group = CUSTOM.exec(readValueHead())?.[1];
@@ -267,9 +270,9 @@ export function parseEncryptionPrefix(bytes: Uint8Array, path: Span, value: Span
   const prefix = toLatin1(bytes, value.start, Math.min(value.end, value.start + MAX_ENCRYPTION_PREFIX_BYTES));
   // If the prefix is malformed, report `unknown`. No part of a value may enter the record, which can be read without
   // the owner key.
-  const [, provider = UNKNOWN, name = UNKNOWN] = WHOLE_PREFIX.exec(prefix) ?? [];
+  const [, provider = UNKNOWN, keyName = UNKNOWN] = WHOLE_PREFIX.exec(prefix) ?? [];
   const resource = toLatin1(bytes, path.start, path.end).split('/', 1)[0] ?? '';
-  return { provider, key: name, resource };
+  return { provider, key: keyName, resource };
 }
 
 /** A range of byte offsets. */

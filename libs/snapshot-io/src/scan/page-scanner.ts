@@ -78,23 +78,24 @@ export class PageScanner {
     if (this.#hasInvalidMeta) return;
     const size = this.#pageSize;
     // The offset in `bytes` of the leaf whose overflow pages are still arriving. It is 0 if the leaf began in an earlier call.
-    let openAt = 0;
+    let pendingLeafOffset = 0;
     for (let byteOffset = 0; byteOffset + size <= bytes.length; byteOffset += size) {
       const id = (position + byteOffset) / size;
       const header = readPageHeader(bytes, byteOffset);
       const isTreePage = header.id === id && (header.flags === LEAF_PAGE || header.flags === BRANCH_PAGE);
       if (this.#openPage !== undefined && !isTreePage) {
-        if (--this.#openPage.pagesLeft === 0) this.#finishOpenPage(bytes, openAt, byteOffset + size);
+        if (--this.#openPage.pagesLeft === 0)
+          this.#finishMultiPageLeaf(bytes, pendingLeafOffset, byteOffset + size);
         continue;
       }
       // A valid page header where a leaf's overflow page was expected means that the leaf was freed and its pages
       // reused.
       this.#openPage = undefined;
       const page = bytes.subarray(byteOffset, byteOffset + size);
-      const mayBeLong = (1 + header.overflow) * size <= MAX_LEAF_BYTES;
-      if (!isTreePage || header.flags !== LEAF_PAGE || header.count === 0 || !mayBeLong) {
+      const isWithinSizeLimit = (1 + header.overflow) * size <= MAX_LEAF_BYTES;
+      if (!isTreePage || header.flags !== LEAF_PAGE || header.count === 0 || !isWithinSizeLimit) {
         this.sums.add(page, position + byteOffset);
-      } else if (header.overflow === 0) this.#digestPage(page, id, 0, position + byteOffset);
+      } else if (header.overflow === 0) this.#recordLeafRowsOrChecksum(page, id, 0, position + byteOffset);
       else {
         this.#openPage = {
           id,
@@ -103,10 +104,10 @@ export class PageScanner {
           start: position + byteOffset,
           parts: [],
         };
-        openAt = byteOffset;
+        pendingLeafOffset = byteOffset;
       }
     }
-    this.#openPage?.parts.push(Buffer.from(bytes.subarray(openAt)));
+    this.#openPage?.parts.push(Buffer.from(bytes.subarray(pendingLeafOffset)));
   }
 
   /** Returns the record of a leaf, or undefined if the page was not recorded as a leaf of etcd rows. */
@@ -125,15 +126,15 @@ export class PageScanner {
     }
   }
 
-  #finishOpenPage(bytes: Uint8Array, from: number, to: number): void {
+  #finishMultiPageLeaf(bytes: Uint8Array, from: number, to: number): void {
     const { id, overflow, start, parts } = this.#openPage!;
     this.#openPage = undefined;
     const page =
       parts.length === 0 ? bytes.subarray(from, to) : Buffer.concat([...parts, bytes.subarray(0, to)]);
-    this.#digestPage(page, id, overflow, start);
+    this.#recordLeafRowsOrChecksum(page, id, overflow, start);
   }
 
-  #digestPage(page: Uint8Array, id: number, overflow: number, position: number): void {
+  #recordLeafRowsOrChecksum(page: Uint8Array, id: number, overflow: number, position: number): void {
     const leaf = tryParseLeaf(page, id);
     if (leaf === undefined || !this.#digester.canDigest(leaf)) {
       this.sums.add(page, position);
@@ -213,13 +214,13 @@ export class RowDigester {
    */
   digest(leaf: LeafPage, position: number, log: RowLog): void {
     const { bytes, count } = leaf;
-    const hash = this.#keyHash;
+    const keyHasher = this.#keyHash;
     for (let i = 0; i < count; i++) {
       const start = leaf.keyStart(i);
       const valueStart = leaf.keyEnd(i);
       const end = leaf.valueEnd(i);
       findUserKey(bytes, valueStart, end, this.#key);
-      hash.hash(bytes, this.#key.keyStart, this.#key.keyEnd);
+      keyHasher.hash(bytes, this.#key.keyStart, this.#key.keyEnd);
       const tombstone = valueStart - start === TOMBSTONE_KEY_SIZE ? FLAG_TOMBSTONE : 0;
       const { batch, index } = log.append();
       const { f64, u32 } = batch;
@@ -230,8 +231,8 @@ export class RowDigester {
       u32[u32Offset + SUB] = readSubRevision(bytes, start);
       u32[u32Offset + LENGTH] = end - start;
       u32[u32Offset + CRC] = crc32c(bytes.subarray(start, end));
-      u32[u32Offset + KEY_LOW] = hash.low;
-      u32[u32Offset + KEY_HIGH] = hash.high;
+      u32[u32Offset + KEY_LOW] = keyHasher.low;
+      u32[u32Offset + KEY_HIGH] = keyHasher.high;
       u32[u32Offset + FLAGS] = tombstone | (this.#classify(bytes, valueStart, end) << FLAG_BITS);
       this.#hashRow(bytes, start, end, batch.bytes, (u32Offset + HASH) * 4);
     }

@@ -15,7 +15,7 @@ import {
   LENGTH,
   MAIN,
   MvccError,
-  openPrivateFile,
+  openAnonymousTempFile,
   readMainRevision,
   ROW_BYTES,
   ROW_F64,
@@ -48,9 +48,9 @@ export class StreamScan {
   readonly #spool: number;
   #size = 0;
 
-  constructor(idKey: Uint8Array, spool: number, spillFolder: string) {
-    this.#spool = spool;
-    this.#log = new RowLog({ openSpill: () => openPrivateFile(spillFolder) });
+  constructor(idKey: Uint8Array, spoolFd: number, spillFolder: string) {
+    this.#spool = spoolFd;
+    this.#log = new RowLog({ openSpill: () => openAnonymousTempFile(spillFolder) });
     this.#digester = new RowDigester(createRowHasher(idKey));
     this.#scanner = new PageScanner(this.#digester, this.#log);
   }
@@ -164,20 +164,20 @@ function decodeBuckets(
   const otherBuckets: OtherBucket[] = [];
   const hash = new StatusHash();
   let tally: Tally | undefined;
-  let budget = MAX_OTHER_BYTES;
+  let remainingBytes = MAX_OTHER_BYTES;
   for (const bucket of file.buckets()) {
     const name = Buffer.from(bucket.name).toString('latin1');
     hash.addBucket(bucket.name);
     if (name === KEY_BUCKET) {
       collectLeafRowRuns(bucket, scanner, digester, log, runs);
-      tally = tallyRows(runs, digester);
+      tally = tallyRowsAndCheckOrder(runs, digester);
       hash.addRows(runs);
       buckets.push({ name, sequence: bucket.sequence, rows: runs.count, bytes: tally.bytes });
     } else {
-      const smallBucket = readSmallBucket(bucket, budget);
+      const smallBucket = readSmallBucket(bucket, remainingBytes);
       for (const { key, value } of smallBucket.rows) hash.addRow(key, value);
       const bytes = smallBucket.rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-      budget -= bytes;
+      remainingBytes -= bytes;
       otherBuckets.push(smallBucket);
       buckets.push({ name, sequence: bucket.sequence, rows: smallBucket.rows.length, bytes });
     }
@@ -268,11 +268,11 @@ interface Tally {
  * Totals the rows and checks that their revisions strictly ascend, which a put and a tombstone of one
  * revision would not.
  */
-function tallyRows(runs: RowRuns, digester: RowDigester): Tally {
+function tallyRowsAndCheckOrder(runs: RowRuns, digester: RowDigester): Tally {
   let bytes = 0;
   let lastMain = 0;
   let lastSub = -1;
-  const classes = new Uint32Array(digester.kubernetes.classes.length);
+  const rowCountsByClass = new Uint32Array(digester.kubernetes.classes.length);
   for (const { f64, u32, count } of runs.batches()) {
     for (let i = 0; i < count; i++) {
       const mainRevision = f64[i * ROW_F64 + MAIN]!;
@@ -283,18 +283,18 @@ function tallyRows(runs: RowRuns, digester: RowDigester): Tally {
       lastMain = mainRevision;
       lastSub = subRevision;
       bytes += u32[i * ROW_U32 + LENGTH]!;
-      classes[u32[i * ROW_U32 + FLAGS]! >>> FLAG_BITS]!++;
+      rowCountsByClass[u32[i * ROW_U32 + FLAGS]! >>> FLAG_BITS]!++;
     }
   }
-  return { bytes, lastMain, classes };
+  return { bytes, lastMain, classes: rowCountsByClass };
 }
 
-function readSmallBucket(bucket: BoltBucket, budget: number): OtherBucket {
+function readSmallBucket(bucket: BoltBucket, remainingBytes: number): OtherBucket {
   const rows: { key: Uint8Array; value: Uint8Array }[] = [];
   let bytes = 0;
   for (const { key, value } of bucket.rows()) {
     bytes += key.length + value.length;
-    if (bytes > budget) {
+    if (bytes > remainingBytes) {
       throw new NotDecodable(`the buckets besides "key" hold more than ${MAX_OTHER_BYTES / 1024 / 1024} MiB`);
     }
     rows.push({ key: new Uint8Array(key), value: new Uint8Array(value) });

@@ -28,18 +28,20 @@ export function summarizeKubernetesData(
   source: ByteSource,
 ): KubernetesFindings | undefined {
   const { kubernetes } = digester;
-  const isDecided = counts.every((count, number) => count === 0 || !kubernetes.needsReclassification(number));
-  const finalCounts = isDecided ? counts : reclassifyRows(counts, rows, digester, source);
-  let keys = 0;
+  const areAllClassesFinal = counts.every(
+    (count, classNumber) => count === 0 || !kubernetes.needsReclassification(classNumber),
+  );
+  const finalCounts = areAllClassesFinal ? counts : reclassifyRows(counts, rows, digester, source);
+  let kubernetesRowCount = 0;
   const prefixes = new Set<string>();
   const usageByKey = new Map<
     string,
     { provider: string; key: string; resources: string[]; values: number }
   >();
-  for (const [number, count] of finalCounts.entries()) {
-    const rowClass = kubernetes.classes[number]!;
+  for (const [classNumber, count] of finalCounts.entries()) {
+    const rowClass = kubernetes.classes[classNumber]!;
     if (rowClass.prefix === undefined || count === 0) continue;
-    keys += count;
+    kubernetesRowCount += count;
     prefixes.add(rowClass.prefix === '/' ? '/' : rowClass.prefix.slice(0, -1));
     if (rowClass.encryption === undefined) continue;
     const { provider, key, resource } = rowClass.encryption;
@@ -49,8 +51,8 @@ export function summarizeKubernetesData(
     entry.values += count;
     if (!entry.resources.includes(resource)) entry.resources.push(resource);
   }
-  if (keys === 0) return undefined;
-  return { keys, prefixes: [...prefixes].sort(), encrypted: [...usageByKey.values()] };
+  if (kubernetesRowCount === 0) return undefined;
+  return { keys: kubernetesRowCount, prefixes: [...prefixes].sort(), encrypted: [...usageByKey.values()] };
 }
 
 /**
@@ -73,9 +75,9 @@ function reclassifyRows(
       if (!kubernetes.needsReclassification(previousClass)) continue;
       const row = source.read(f64[i * ROW_F64 + LOCATION]!, u32[i * ROW_U32 + LENGTH]!);
       if (crc32c(row) !== u32[i * ROW_U32 + CRC]!) throw corruptSpoolError();
-      const now = digester.reclassify(row, (flags & FLAG_TOMBSTONE) !== 0);
+      const newClass = digester.reclassify(row, (flags & FLAG_TOMBSTONE) !== 0);
       finalCounts[previousClass]!--;
-      finalCounts[now] = (finalCounts[now] ?? 0) + 1;
+      finalCounts[newClass] = (finalCounts[newClass] ?? 0) + 1;
     }
   }
   return finalCounts;

@@ -7,7 +7,7 @@ import {
   withDigest,
   encryptRecord,
   encryptTable,
-  snapshotName,
+  snapshotRecordName,
   tableName,
   type NeededObject,
 } from '@etcd-kloset/kloset';
@@ -53,11 +53,11 @@ export async function putSnapshot(
   );
   const map = { tables: [], rowChunks: [], bucketChunks: [] };
   await storage.put(
-    snapshotName(cluster.id, id),
+    snapshotRecordName(cluster.id, id),
     encryptRecord(ring, cluster.id, sampleSummary({ id, time }), map, needs),
   );
   const names = needs.map(({ kind, digest }) =>
     kind === 'chunk' ? chunkName(cluster.id, digest) : tableName(cluster.id, digest),
   );
-  return { id, needs, names: [...names, snapshotName(cluster.id, id)] };
+  return { id, needs, names: [...names, snapshotRecordName(cluster.id, id)] };
 }

@@ -1,4 +1,4 @@
-import { KlosetStoreError, openChunk, requireDigest, type OpenChunk } from '@etcd-kloset/kloset';
+import { KlosetStoreError, openChunk, requireMatchingDigest, type OpenChunk } from '@etcd-kloset/kloset';
 import { type OpenedChunk, type OpenJob } from './thread-messages.ts';
 
 /** Verifies, decrypts and decompresses a chunk. @throws KlosetStoreError */
@@ -17,7 +17,7 @@ export function verifyAndOpenChunk(
   { bytes, digest, name, store, cluster, privateKeys }: OpenJob,
   actualDigest?: string,
 ): OpenChunk {
-  requireDigest(bytes, digest, name, actualDigest);
+  requireMatchingDigest(bytes, digest, name, actualDigest);
   const findPrivateKey = (epoch: number): Uint8Array => {
     const keyEntry = privateKeys.find(([each]) => each === epoch);
     if (keyEntry === undefined) {

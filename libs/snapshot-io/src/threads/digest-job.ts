@@ -19,6 +19,6 @@ export function finishStreamDigest({ stream }: EndDigestJob): StreamDigest {
 }
 
 /** Discards the hashes of streams that were never finished. */
-export function forgetDigests(): void {
+export function discardUnfinishedDigests(): void {
   streams.clear();
 }

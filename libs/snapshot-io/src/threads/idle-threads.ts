@@ -49,7 +49,7 @@ export function acquireThread(kind: ThreadKind): Worker {
  */
 export async function releaseThread(worker: Worker, kind: ThreadKind): Promise<void> {
   removeListeners(worker);
-  const bytes = await new Promise<number>((resolve) => {
+  const retainedBytes = await new Promise<number>((resolve) => {
     const onThreadGone = (): void => resolve(Infinity);
     worker.once('error', onThreadGone).once('exit', onThreadGone);
     worker.on('message', (message: FromThread) => {
@@ -58,12 +58,12 @@ export async function releaseThread(worker: Worker, kind: ThreadKind): Promise<v
     worker.postMessage({ kind: 'rest' } satisfies ToThread);
   });
   removeListeners(worker);
-  if (bytes > MAX_IDLE_BYTES || idleThreads.length >= MAX_IDLE_THREADS) {
+  if (retainedBytes > MAX_IDLE_BYTES || idleThreads.length >= MAX_IDLE_THREADS) {
     await worker.terminate();
     return;
   }
-  const end = setTimeout(() => void removeFromIdle(entry).terminate(), MAX_IDLE_MS).unref();
-  const entry = { kind, worker, end };
+  const idleTimer = setTimeout(() => void removeFromIdle(entry).terminate(), MAX_IDLE_MS).unref();
+  const entry = { kind, worker, end: idleTimer };
   idleThreads.push(entry);
   const onThreadGone = (): void => void removeFromIdle(entry);
   worker.once('error', onThreadGone).once('exit', onThreadGone).unref();

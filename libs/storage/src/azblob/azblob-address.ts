@@ -48,7 +48,7 @@ const PARAMETERS = [
 ] as const;
 type Parameter = (typeof PARAMETERS)[number];
 
-export const badAddress = createAddressErrorFactory('azblob://container/prefix?account=NAME');
+export const badAddressError = createAddressErrorFactory('azblob://container/prefix?account=NAME');
 
 const ACCESS_TIERS = ['Hot', 'Cool', 'Cold', 'Archive'] as const;
 
@@ -63,30 +63,30 @@ const MAX_PREFIX_LENGTH = 500;
  */
 export function parseAzblobAddress(text: string): AzblobAddress {
   const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (url === undefined) throw badAddress('it is not a URL');
-  if (url.hash !== '') throw badAddress('it has a part after #');
+  if (url === undefined) throw badAddressError('it is not a URL');
+  if (url.hash !== '') throw badAddressError('it has a part after #');
   if (url.username !== '' || url.password !== '' || url.port !== '') {
-    throw badAddress(
+    throw badAddressError(
       'it has a user name, password or port',
       'Give the account as ?account=NAME, and its key or token in an environment variable or a file.',
     );
   }
   if (!/^(?=.{3,63}$)[a-z0-9]+(-[a-z0-9]+)*$/.test(url.hostname))
-    throw badAddress(`${JSON.stringify(url.hostname)} is not a valid container name`);
-  const parameters = readParameters(url, PARAMETERS, badAddress);
+    throw badAddressError(`${JSON.stringify(url.hostname)} is not a valid container name`);
+  const parameters = readParameters(url, PARAMETERS, badAddressError);
   const getParameter = (name: Parameter): string | undefined => parameters.get(name)?.[0];
   const endpoint = parseEndpoint(getParameter('endpoint'));
   const account = getParameter('account') ?? accountFromEndpoint(endpoint);
   if (account !== undefined && !isValidAccountName(account))
-    throw badAddress(`${JSON.stringify(account)} is not a valid storage account name`);
+    throw badAddressError(`${JSON.stringify(account)} is not a valid storage account name`);
   return {
     container: url.hostname,
     prefix: parsePrefix(url, text),
     account,
     endpoint,
-    secretFile: parseSecretFile(getParameter),
+    secretFile: parseSecretFileParameter(getParameter),
     chunkClass: parseChunkClass(getParameter('chunk-class')),
-    lock: parseLockTerms(getParameter('lock'), badAddress),
+    lock: parseLockTerms(getParameter('lock'), badAddressError),
   };
 }
 
@@ -127,7 +127,7 @@ export function accountFromEndpoint(endpoint: string | undefined): string | unde
 export function parseEndpoint(text: string | undefined): string | undefined {
   if (text === undefined) return undefined;
   const url = URL.canParse(text) ? new URL(text) : undefined;
-  const isService =
+  const isValidServiceUrl =
     url !== undefined &&
     /^https?:$/.test(url.protocol) &&
     url.username === '' &&
@@ -135,28 +135,31 @@ export function parseEndpoint(text: string | undefined): string | undefined {
     url.search === '' &&
     url.hash === '' &&
     /^\/([a-z0-9]+\/?)?$/.test(url.pathname);
-  if (!isService) throw badAddress('its endpoint must look like https://NAME.blob.core.windows.net');
+  if (!isValidServiceUrl)
+    throw badAddressError('its endpoint must look like https://NAME.blob.core.windows.net');
   return url.href.replace(/\/$/, '');
 }
 
 function parsePrefix({ pathname }: URL, text: string): string {
   const path = pathname.replace(/^\/|\/+$/g, '');
-  if (hasDotSegment(text)) throw badAddress('its prefix has . or .. in it');
+  if (hasDotSegment(text)) throw badAddressError('its prefix has . or .. in it');
   if (path === '') return '';
   // Clients disagree on how to treat a path segment that ends with a dot.
-  const isPlain = path.split('/').every((segment) => /^[A-Za-z0-9._-]*[A-Za-z0-9_-]$/.test(segment));
-  if (!isPlain || path.length > MAX_PREFIX_LENGTH)
-    throw badAddress('its prefix is not valid', 'Use letters, digits and ._- between single slashes.');
+  const hasValidSegments = path.split('/').every((segment) => /^[A-Za-z0-9._-]*[A-Za-z0-9_-]$/.test(segment));
+  if (!hasValidSegments || path.length > MAX_PREFIX_LENGTH)
+    throw badAddressError('its prefix is not valid', 'Use letters, digits and ._- between single slashes.');
   return `${path}/`;
 }
 
-function parseSecretFile(getParameter: (name: Parameter) => string | undefined): SecretFile | undefined {
+function parseSecretFileParameter(
+  getParameter: (name: Parameter) => string | undefined,
+): SecretFile | undefined {
   const secretFiles = Object.entries(SECRET_FILES).flatMap(([name, secretKind]) => {
     const file = getParameter(name as Parameter);
     return file === undefined ? [] : [{ holds: secretKind, file }];
   });
   if (secretFiles.length > 1)
-    throw badAddress(
+    throw badAddressError(
       `it has more than one of ${Object.keys(SECRET_FILES).join(', ')}`,
       'Use only one of them.',
     );
@@ -167,6 +170,9 @@ function parseChunkClass(text: string | undefined): string | undefined {
   if (text === undefined) return undefined;
   const tier = ACCESS_TIERS.find((each) => each.toLowerCase() === text.toLowerCase());
   if (tier === undefined)
-    throw badAddress('its chunk-class is not an access tier', `The tiers are ${ACCESS_TIERS.join(', ')}.`);
+    throw badAddressError(
+      'its chunk-class is not an access tier',
+      `The tiers are ${ACCESS_TIERS.join(', ')}.`,
+    );
   return tier;
 }

@@ -8,8 +8,8 @@ import {
   isError,
   NOT_FOUND,
   THROTTLED,
-  unparsableResponse,
-  unknownServerError,
+  describeUnparsableResponse,
+  describeUnknownServerError,
 } from '../http/error-descriptions.ts';
 import { operationError, type ErrorDescription, StorageError } from '../storage-error.ts';
 import { type AzblobAddress } from './azblob-address.ts';
@@ -50,7 +50,7 @@ const noTier: ErrorDescription = {
  * Maps the error codes from Azure's REST reference ("Blob Storage error codes" and "Common REST API error
  * codes").
  */
-const byCode: Readonly<Record<string, ErrorDescription>> = {
+const descriptionsByErrorCode: Readonly<Record<string, ErrorDescription>> = {
   ContainerNotFound: {
     code: 'storage.missing',
     problem: 'there is no such container',
@@ -132,13 +132,14 @@ function classifyError(error: Error): ErrorDescription {
     // The emulator uses one code for both authentication and authorization failures, so check the message.
     if (status === 401 || /failed to authenticate/i.test(error.message)) return credentialsRejected;
     const knownDescription =
-      byCode[getErrorCode(error) ?? ''] ?? (status === 403 ? denied : classifyStatus(status));
-    return knownDescription ?? unknownServerError(getErrorCode(error) ?? String(status));
+      descriptionsByErrorCode[getErrorCode(error) ?? ''] ??
+      (status === 403 ? denied : classifyStatus(status));
+    return knownDescription ?? describeUnknownServerError(getErrorCode(error) ?? String(status));
   }
   return (
     classifyConnectionError(error, "Set SSL_CERT_FILE to a file with the server's CA certificate") ??
     classifyAuthError(error) ??
-    unparsableResponse('a blob service')
+    describeUnparsableResponse('a blob service')
   );
 }
 
@@ -146,8 +147,8 @@ function classifyError(error: Error): ErrorDescription {
 function classifyAuthError({ name, message }: Error): ErrorDescription | undefined {
   if (!/^(CredentialUnavailable|(Aggregate)?Authentication|AuthenticationRequired)Error$/.test(name))
     return undefined;
-  const reason = /AADSTS\d+/.exec(message)?.[0];
-  if (reason === undefined) {
+  const entraErrorCode = /AADSTS\d+/.exec(message)?.[0];
+  if (entraErrorCode === undefined) {
     return {
       ...credentialsRejected,
       problem: 'no Azure credentials were found',
@@ -157,15 +158,15 @@ function classifyAuthError({ name, message }: Error): ErrorDescription | undefin
   }
   return {
     ...credentialsRejected,
-    problem: `Microsoft Entra ID rejected the identity (${reason})`,
+    problem: `Microsoft Entra ID rejected the identity (${entraErrorCode})`,
     advice:
       'Check AZURE_CLIENT_ID and AZURE_TENANT_ID. For a pod, also check the issuer and service account name of the federated credential.',
   };
 }
 
 /** Whether the request failed because of an immutability policy or a legal hold. */
-export function isLocked(error: unknown): boolean {
-  return byCode[getErrorCode(error) ?? ''] === locked;
+export function isBlobLockedError(error: unknown): boolean {
+  return descriptionsByErrorCode[getErrorCode(error) ?? ''] === locked;
 }
 
 /** Describes the container and prefix for messages. */

@@ -5,8 +5,8 @@ import { withCloseGuard } from '../storage-wrappers.ts';
 import { buildCanonicalUrl, parseAzblobAddress } from './azblob-address.ts';
 import { type AzblobConnection, connectAzblob } from './azblob-connection.ts';
 import { createBlobLock } from './blob-lock.ts';
-import { createBlobVersions, deleteBlob } from './blob-versions.ts';
-import { getBlob, putBlob, statBlob } from './blobs.ts';
+import { createBlobVersions, deleteBlobAndAllVersions } from './blob-versions.ts';
+import { getBlob, putBlobIfAbsent, statBlob } from './blobs.ts';
 import { createArchiveTierAccess } from './cold-blobs.ts';
 import { createBlobListing, listPage } from './list-blobs.ts';
 import { resolveCredentials } from './credentials.ts';
@@ -33,7 +33,7 @@ export function createAzblobStorage(azure: AzblobConnection): Storage {
 
     async put(name, parts, { signal } = {}) {
       assertObjectName(name);
-      return putBlob(azure, name, parts instanceof Uint8Array ? [parts] : parts, signal);
+      return putBlobIfAbsent(azure, name, parts instanceof Uint8Array ? [parts] : parts, signal);
     },
 
     async get(name, range, options = {}) {
@@ -58,7 +58,7 @@ export function createAzblobStorage(azure: AzblobConnection): Storage {
 
     async delete(name, { signal } = {}) {
       assertObjectName(name);
-      await deleteBlob(azure, name, signal);
+      await deleteBlobAndAllVersions(azure, name, signal);
     },
 
     now: () => readServerTime(azure.clock, () => listPage(azure, '', undefined, undefined)),

@@ -2,7 +2,7 @@ import { notFoundError } from '../http/read-object.ts';
 import {
   type LockTestResult,
   type LockProbe,
-  lockReport,
+  buildLockReport,
   newProbeObjectName,
   probeLockEnforcement,
 } from '../http/probe-lock-enforcement.ts';
@@ -11,7 +11,7 @@ import { type LockReport, type LockState, type ObjectLock } from '../storage.ts'
 import { StorageError } from '../storage-error.ts';
 import { type AzblobConnection } from './azblob-connection.ts';
 import { getErrorCode, getHttpStatus } from './azblob-error.ts';
-import { getBlobClient, readProperties } from './blobs.ts';
+import { getBlobClient, readBlobProperties } from './blobs.ts';
 import { listVersions } from './list-blobs.ts';
 
 /**
@@ -53,16 +53,19 @@ async function extendVersionLock(
   until: Date,
   abortSignal: AbortSignal,
 ): Promise<void> {
-  const properties = await readProperties(azure, name, version, abortSignal);
+  const properties = await readBlobProperties(azure, name, version, abortSignal);
   const { immutabilityPolicyExpiresOn: lockedUntil, immutabilityPolicyMode: mode } = properties ?? {};
-  const isLocked = /^locked$/i.test(mode ?? '');
+  const hasComplianceMode = /^locked$/i.test(mode ?? '');
   // An interrupted upload may have left an unlocked policy although the address asks for compliance mode.
-  const isFinal = isLocked || azure.address.lock?.mode === 'compliance';
+  const needsComplianceMode = hasComplianceMode || azure.address.lock?.mode === 'compliance';
   const isLongEnough = lockedUntil !== undefined && lockedUntil >= until;
-  if (properties === undefined || (isLongEnough && isLocked === isFinal)) return;
+  if (properties === undefined || (isLongEnough && hasComplianceMode === needsComplianceMode)) return;
   try {
     await getBlobClient(azure, name, version).setImmutabilityPolicy(
-      { expiriesOn: isLongEnough ? lockedUntil : until, policyMode: isFinal ? 'Locked' : 'Unlocked' },
+      {
+        expiriesOn: isLongEnough ? lockedUntil : until,
+        policyMode: needsComplianceMode ? 'Locked' : 'Unlocked',
+      },
       { abortSignal },
     );
   } catch (error) {
@@ -93,7 +96,7 @@ export async function readVersionLock(
   version: string | undefined,
   abortSignal: AbortSignal,
 ): Promise<LockState | undefined> {
-  const properties = await readProperties(azure, name, version, abortSignal);
+  const properties = await readBlobProperties(azure, name, version, abortSignal);
   if (properties?.legalHold === true) return { mode: 'legal-hold', until: undefined };
   const { immutabilityPolicyExpiresOn: lockedUntil, immutabilityPolicyMode: mode } = properties ?? {};
   // An expired policy is not a lock.
@@ -125,11 +128,11 @@ async function verifyLockEnforcement(
   };
   if (isImmutabilityEnabled === false && properties?.hasImmutabilityPolicy === true) {
     const reason = 'the container has a container-level policy, so a test blob might be impossible to delete';
-    return lockReport({ ...reportedSettings, enabled: true }, { enforced: undefined, reason });
+    return buildLockReport({ ...reportedSettings, enabled: true }, { enforced: undefined, reason });
   }
-  if (isImmutabilityEnabled === false) return lockReport(reportedSettings, NOT_LOCKABLE);
+  if (isImmutabilityEnabled === false) return buildLockReport(reportedSettings, NOT_LOCKABLE);
   return azure.request('test the lock', signal, 0, async (abortSignal) =>
-    lockReport(
+    buildLockReport(
       reportedSettings,
       await probeLockEnforcement(azure.clock, createLockProbe(azure, abortSignal), abortSignal),
     ),
@@ -166,7 +169,7 @@ function createLockProbe(azure: AzblobConnection, abortSignal: AbortSignal): Loc
         });
       return (currentVersion = versionId);
     },
-    exists: async (version) => (await readProperties(azure, name, version, abortSignal)) !== undefined,
+    exists: async (version) => (await readBlobProperties(azure, name, version, abortSignal)) !== undefined,
     // Only previous versions can be deleted by version id. Deleting the blob first turns the current version
     // into a previous one.
     remove: async (version) =>

@@ -1,8 +1,8 @@
-import { assertObjectName, assertPrefix, isNameSegment } from '../object-name.ts';
+import { assertObjectName, assertPrefix, isValidNameSegment } from '../object-name.ts';
 import { type ObjectInfo, type ObjectVersions } from '../storage.ts';
 import { lockedError } from '../http/probe-lock-enforcement.ts';
 import { type AzblobConnection } from './azblob-connection.ts';
-import { getErrorCode, isLocked, getHttpStatus } from './azblob-error.ts';
+import { getErrorCode, isBlobLockedError, getHttpStatus } from './azblob-error.ts';
 import { readVersionLock } from './blob-lock.ts';
 import { getBlobClient, getBlob } from './blobs.ts';
 import { listPage, listVersions } from './list-blobs.ts';
@@ -34,7 +34,7 @@ export function createBlobVersions(azure: AzblobConnection): Required<ObjectVers
       do {
         const page = await listPage(azure, prefix, marker, signal, true);
         for (const { name, versionId, isCurrentVersion, properties } of page.items) {
-          if (!name.split('/').every(isNameSegment)) continue;
+          if (!name.split('/').every(isValidNameSegment)) continue;
           if (newestVersion?.name !== name) recordIfDeleted();
           const isCurrent = isCurrentVersion === true || versionId === undefined;
           newestVersion = {
@@ -58,26 +58,26 @@ export function createBlobVersions(azure: AzblobConnection): Required<ObjectVers
  *
  * @throws StorageError `storage.locked`, with the time at which the lock expires
  */
-export async function deleteBlob(
+export async function deleteBlobAndAllVersions(
   azure: AzblobConnection,
   name: string,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const container = `the container ${azure.address.container}`;
+  const containerDescription = `the container ${azure.address.container}`;
   const versions = await listVersions(azure, name, signal);
-  const deleteVersion = async (version: string, isWhole: boolean): Promise<void> => {
+  const deleteVersion = async (version: string, deletesByName: boolean): Promise<void> => {
     await azure.request(`delete ${name}`, signal, 0, async (abortSignal) => {
       try {
-        await getBlobClient(azure, name, isWhole ? undefined : version).delete({
+        await getBlobClient(azure, name, deletesByName ? undefined : version).delete({
           abortSignal,
-          ...(isWhole && { deleteSnapshots: 'include' }),
+          ...(deletesByName && { deleteSnapshots: 'include' }),
         });
       } catch (error) {
         if (getHttpStatus(error) === 404 && getErrorCode(error) !== 'ContainerNotFound') return;
-        if (!isLocked(error)) throw error;
+        if (!isBlobLockedError(error)) throw error;
         throw lockedError(
           azure.address.prefix + name,
-          container,
+          containerDescription,
           await readVersionLock(azure, name, version, abortSignal),
         );
       }
@@ -94,7 +94,7 @@ export async function deleteBlob(
     const lock = await azure.request(`read the lock of ${name}`, signal, 0, (abortSignal) =>
       readVersionLock(azure, name, undefined, abortSignal),
     );
-    if (lock !== undefined) throw lockedError(azure.address.prefix + name, container, lock);
+    if (lock !== undefined) throw lockedError(azure.address.prefix + name, containerDescription, lock);
   }
   await deleteVersion(currentVersion.version, true);
   // List again: deleting an unversioned blob creates a version if versioning was enabled after its upload.

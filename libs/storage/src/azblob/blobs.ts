@@ -7,7 +7,7 @@ import { type AzblobConnection } from './azblob-connection.ts';
 import { getErrorCode, getHttpStatus } from './azblob-error.ts';
 
 /** Returns the properties of a blob or version, or undefined if it does not exist. */
-export async function readProperties(
+export async function readBlobProperties(
   azure: AzblobConnection,
   name: string,
   version: string | undefined,
@@ -36,7 +36,7 @@ export function toStorageClass(tier: string | undefined): string | undefined {
 }
 
 /** Uploads a blob atomically in one request, unless the name is taken. */
-export async function putBlob(
+export async function putBlobIfAbsent(
   azure: AzblobConnection,
   name: string,
   parts: readonly Uint8Array[],
@@ -50,9 +50,9 @@ export async function putBlob(
   };
   // If the upload does not lock the policy, a second request does. A retried put must still make that
   // request.
-  const isLockedLater = policy?.policyMode === 'Locked' && !azure.locksAtPut;
-  const isAgain = azure.toLock.has(name);
-  if (isLockedLater) azure.toLock.add(name);
+  const mayNeedLockRequest = policy?.policyMode === 'Locked' && !azure.locksAtPut;
+  const isRetryWithPendingLock = azure.toLock.has(name);
+  if (mayNeedLockRequest) azure.toLock.add(name);
   const outcome = await azure.request<'created' | 'exists'>(
     `put ${name}`,
     signal,
@@ -73,15 +73,15 @@ export async function putBlob(
         // may not overwrite.
         const mayExist = [403, 409, 412].includes(getHttpStatus(error) ?? 0);
         const properties =
-          mayExist && (await readProperties(azure, name, undefined, abortSignal).catch(() => undefined));
+          mayExist && (await readBlobProperties(azure, name, undefined, abortSignal).catch(() => undefined));
         if (properties) return 'exists';
         throw error;
       }
     },
   );
-  if (isLockedLater && (outcome === 'created' || isAgain)) {
+  if (mayNeedLockRequest && (outcome === 'created' || isRetryWithPendingLock)) {
     await azure.request(`lock ${name}`, signal, 0, async (abortSignal) => {
-      const properties = await readProperties(azure, name, undefined, abortSignal);
+      const properties = await readBlobProperties(azure, name, undefined, abortSignal);
       azure.locksAtPut = properties?.immutabilityPolicyMode?.toLowerCase() === 'locked';
       if (!azure.locksAtPut) await getBlobClient(azure, name).setImmutabilityPolicy(policy, { abortSignal });
     });
@@ -96,7 +96,7 @@ export async function statBlob(
   signal: AbortSignal | undefined,
 ): Promise<ObjectInfo | undefined> {
   return azure.request(`stat ${name}`, signal, 0, async (abortSignal) => {
-    const properties = await readProperties(azure, name, undefined, abortSignal);
+    const properties = await readBlobProperties(azure, name, undefined, abortSignal);
     if (properties === undefined) return undefined;
     const { contentLength: size, lastModified: modifiedAt, accessTier } = properties;
     if (size === undefined || modifiedAt === undefined)

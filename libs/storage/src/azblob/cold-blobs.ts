@@ -3,7 +3,7 @@ import { type ColdObjects } from '../storage.ts';
 import { StorageError } from '../storage-error.ts';
 import { type AzblobConnection } from './azblob-connection.ts';
 import { getErrorCode } from './azblob-error.ts';
-import { getBlobClient, readProperties, toStorageClass } from './blobs.ts';
+import { getBlobClient, readBlobProperties, toStorageClass } from './blobs.ts';
 
 const PRIORITIES = { expedited: 'High', standard: 'Standard' } as const;
 
@@ -20,7 +20,7 @@ export function createArchiveTierAccess(azure: AzblobConnection): ColdObjects {
     async warmth(name, { signal, version } = {}) {
       assertObjectName(name);
       return azure.request(`stat ${name}`, signal, 0, async (abortSignal) => {
-        const properties = await readProperties(azure, name, version, abortSignal);
+        const properties = await readBlobProperties(azure, name, version, abortSignal);
         if (properties === undefined) return undefined;
         const storageClass = toStorageClass(properties.accessTier);
         if (storageClass !== 'Archive') return { state: 'hot', storageClass };
@@ -63,7 +63,7 @@ async function requireCurrentVersion(
   version: string,
   abortSignal: AbortSignal,
 ): Promise<void> {
-  const currentProperties = await readProperties(azure, name, undefined, abortSignal);
+  const currentProperties = await readBlobProperties(azure, name, undefined, abortSignal);
   if ((currentProperties?.versionId ?? '') === version && currentProperties !== undefined) return;
   const { account, container, prefix } = azure.address;
   throw new StorageError(

@@ -11,7 +11,7 @@ import { StorageError } from '../storage-error.ts';
 import {
   accountFromEndpoint,
   type AzblobAddress,
-  badAddress,
+  badAddressError,
   parseEndpoint,
   type SecretFile,
 } from './azblob-address.ts';
@@ -56,7 +56,7 @@ export async function resolveCredentials(
       : await readSecretFile(secretFile);
   const account = address.account ?? initialSecrets.account;
   if (account === undefined) {
-    throw badAddress(
+    throw badAddressError(
       'it names no storage account',
       'Add ?account=NAME to the address, or set AZURE_STORAGE_ACCOUNT.',
     );
@@ -73,10 +73,10 @@ export async function resolveCredentials(
 
 function createSecretAuthenticator(
   account: string,
-  first: Secrets,
+  initialSecrets: Secrets,
   readAgain: (() => Promise<Secrets>) | undefined,
 ): SendSigned {
-  let secrets = Promise.resolve(first);
+  let secrets = Promise.resolve(initialSecrets);
   let readAt = performance.now();
   function rereadSecrets(readSecrets: () => Promise<Secrets>): Promise<Secrets> {
     readAt = performance.now();
@@ -86,19 +86,20 @@ function createSecretAuthenticator(
     return secrets;
   }
   return async (request, transport) => {
-    if (readAgain === undefined) return sendWith(first, request, transport);
+    if (readAgain === undefined) return sendWithSecrets(initialSecrets, request, transport);
     const currentSecrets = await (performance.now() - readAt > REREAD_FILE_MS
       ? rereadSecrets(readAgain)
       : secrets);
-    const response = await sendWith(currentSecrets, request, transport);
+    const response = await sendWithSecrets(currentSecrets, request, transport);
     if (response.status !== 401 && response.status !== 403) return response;
-    const current = await rereadSecrets(readAgain);
+    const freshSecrets = await rereadSecrets(readAgain);
     const isUnchanged =
-      current.accountKey === currentSecrets.accountKey && current.sasToken === currentSecrets.sasToken;
-    return isUnchanged ? response : sendWith(current, request, transport);
+      freshSecrets.accountKey === currentSecrets.accountKey &&
+      freshSecrets.sasToken === currentSecrets.sasToken;
+    return isUnchanged ? response : sendWithSecrets(freshSecrets, request, transport);
   };
 
-  function sendWith(
+  function sendWithSecrets(
     { accountKey, sasToken }: Secrets,
     request: WebResource,
     transport: Transport,
@@ -125,11 +126,11 @@ const REFRESH_MARGIN_MS = 5 * 60_000;
 function createTokenAuthenticator(endpoint: string, environment: Environment): SendSigned {
   let identity: Promise<TokenCredential> | undefined;
   let token: Promise<AccessToken | null> | undefined;
-  let goodUntil = -Infinity;
+  let refreshAtMs = -Infinity;
   async function fetchToken(): Promise<AccessToken | null> {
-    identity ??= createIdentity(environment);
+    identity ??= createTokenCredential(environment);
     const newToken = await (await identity).getToken(SCOPE);
-    goodUntil = (newToken?.expiresOnTimestamp ?? 0) - REFRESH_MARGIN_MS;
+    refreshAtMs = (newToken?.expiresOnTimestamp ?? 0) - REFRESH_MARGIN_MS;
     return newToken;
   }
   return async (request, transport) => {
@@ -142,8 +143,8 @@ function createTokenAuthenticator(endpoint: string, environment: Environment): S
         },
       );
     }
-    if (token === undefined || Date.now() > goodUntil) {
-      goodUntil = Infinity;
+    if (token === undefined || Date.now() > refreshAtMs) {
+      refreshAtMs = Infinity;
       token = fetchToken();
       token.catch(() => undefined);
     }
@@ -155,8 +156,8 @@ function createTokenAuthenticator(endpoint: string, environment: Environment): S
     } catch (error) {
       // Make the next request fetch a new token, even if this one was only aborted.
       if (token === pendingToken) token = undefined;
-      const isPod = Boolean(environment['AZURE_FEDERATED_TOKEN_FILE']);
-      throw isPod && signal?.aborted !== true && isTemporaryTokenError(error)
+      const usesWorkloadIdentity = Boolean(environment['AZURE_FEDERATED_TOKEN_FILE']);
+      throw usesWorkloadIdentity && signal?.aborted !== true && isTemporaryTokenError(error)
         ? tokenEndpointError(error)
         : error;
     }
@@ -185,7 +186,7 @@ function tokenEndpointError(cause: unknown): StorageError {
  * Uses a configured workload identity exclusively, so that its errors are not hidden by a fallback. Otherwise
  * uses Azure's default chain: service principal, managed identity, `az login`.
  */
-async function createIdentity(environment: Environment): Promise<TokenCredential> {
+async function createTokenCredential(environment: Environment): Promise<TokenCredential> {
   const { DefaultAzureCredential, WorkloadIdentityCredential } = await import('@azure/identity');
   const {
     AZURE_FEDERATED_TOKEN_FILE: tokenFilePath,
@@ -243,8 +244,8 @@ async function readSecretFile({ holds, file }: SecretFile): Promise<Secrets> {
   }
 }
 
-/** @param where the origin of the connection string, for errors that must not quote the string itself */
-function parseConnectionString(connectionString: string, where: string): Secrets {
+/** @param sourceName the origin of the connection string, for errors that must not quote the string itself */
+function parseConnectionString(connectionString: string, sourceName: string): Secrets {
   const parts = new Map(
     connectionString.split(';').map((part) => {
       const separatorIndex = part.indexOf('=');
@@ -261,7 +262,7 @@ function parseConnectionString(connectionString: string, where: string): Secrets
   );
   if (endpoint === undefined || (accountKey ?? sasToken) === undefined) {
     throw badSecretError(
-      `The connection string in ${where} names no blob service, or has neither a key nor a token.`,
+      `The connection string in ${sourceName} names no blob service, or has neither a key nor a token.`,
     );
   }
   return { account: name ?? accountFromEndpoint(endpoint), endpoint, accountKey, sasToken };

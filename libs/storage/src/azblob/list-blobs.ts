@@ -3,7 +3,7 @@ import {
   type ContainerListBlobFlatSegmentResponse,
   type ContainerListBlobHierarchySegmentResponse,
 } from '@azure/storage-blob';
-import { isNameSegment } from '../object-name.ts';
+import { isValidNameSegment } from '../object-name.ts';
 import { type ListOptions, type ObjectInfo, type ObjectVersion } from '../storage.ts';
 import { StorageError } from '../storage-error.ts';
 import { type AzblobConnection } from './azblob-connection.ts';
@@ -47,7 +47,7 @@ export function createBlobListing(azure: AzblobConnection): Listing {
             throw badListingError(prefix, 'is not sorted');
           previousName = name;
           if (after !== undefined && name <= after) continue;
-          if (!name.split('/').every(isNameSegment)) continue;
+          if (!name.split('/').every(isValidNameSegment)) continue;
           lastName = name;
           const { contentLength: size, lastModified: modifiedAt, accessTier } = properties;
           if (size === undefined) throw badListingError(prefix, 'omits the size of a blob');
@@ -59,13 +59,13 @@ export function createBlobListing(azure: AzblobConnection): Listing {
 
     async folders(prefix, signal) {
       const folders: string[] = [];
-      const start = azure.address.prefix + prefix;
+      const fullPrefix = azure.address.prefix + prefix;
       let marker: string | undefined;
       do {
         const pageMarker = marker;
         const answer = await azure.request('list the folders', signal, 0, async (abortSignal) => {
           const pages = azure.container
-            .listBlobsByHierarchy('/', { prefix: start, abortSignal })
+            .listBlobsByHierarchy('/', { prefix: fullPrefix, abortSignal })
             .byPage({
               maxPageSize: azure.namesPerPage,
               ...(pageMarker && { continuationToken: pageMarker }),
@@ -73,9 +73,10 @@ export function createBlobListing(azure: AzblobConnection): Listing {
           return (await pages.next()).value as ContainerListBlobHierarchySegmentResponse;
         });
         for (const { name } of answer.segment.blobPrefixes ?? []) {
-          if (!name.startsWith(start)) throw badListingError(prefix, 'contains names outside the prefix');
-          const folder = name.slice(start.length, -1);
-          if (isNameSegment(folder) && folders.push(folder) > MAX_FOLDERS)
+          if (!name.startsWith(fullPrefix))
+            throw badListingError(prefix, 'contains names outside the prefix');
+          const folder = name.slice(fullPrefix.length, -1);
+          if (isValidNameSegment(folder) && folders.push(folder) > MAX_FOLDERS)
             throw badListingError(prefix, 'does not end');
         }
         marker = answer.continuationToken || undefined;

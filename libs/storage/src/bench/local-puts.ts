@@ -16,7 +16,7 @@ import { type Storage } from '../storage.ts';
 
 const objectBytes = 600_000;
 const objects = 300;
-const lanes = 4;
+const concurrency = 4;
 const rounds = 3;
 
 interface Flushes {
@@ -33,7 +33,7 @@ async function timeFlush(flushes: Flushes, flush: () => Promise<void>): Promise<
 }
 
 /** The real disk, with its flushes either timed or skipped. */
-function benchDisk(flushes: Flushes, isFlushing: boolean): Disk {
+function createBenchmarkDisk(flushes: Flushes, isFlushing: boolean): Disk {
   const syncWith = (flush: () => Promise<void>): Promise<void> =>
     isFlushing ? timeFlush(flushes, flush) : Promise.resolve();
   return {
@@ -66,11 +66,11 @@ async function timeConcurrentWork(
       await work(name);
     }
   };
-  await Promise.all(Array.from({ length: lanes }, runWorkerLoop));
+  await Promise.all(Array.from({ length: concurrency }, runWorkerLoop));
   return performance.now() - startedAt;
 }
 
-async function timeListing(storage: Storage): Promise<number> {
+async function measureListingMsPerObject(storage: Storage): Promise<number> {
   const startedAt = performance.now();
   let count = 0;
   for await (const _info of storage.list('')) count += 1;
@@ -84,24 +84,26 @@ const formatMegabytesPerSecond = (ms: number): string =>
 
 async function runBenchmark(folder: string, isFlushing: boolean): Promise<void> {
   const flushes: Flushes = { count: 0, waited: 0 };
-  const storage = await openLocal(folder, { create: true }, benchDisk(flushes, isFlushing));
+  const storage = await openLocal(folder, { create: true }, createBenchmarkDisk(flushes, isFlushing));
   const parts = [randomBytes(objectBytes / 2), randomBytes(objectBytes / 2)];
   const names = Array.from({ length: objects }, (_, at) => `clusters/c/chunks/${at}`);
 
   const putMs = await timeConcurrentWork(names, (name) => storage.put(name, parts));
-  const get = await timeConcurrentWork(names, (name) => storage.get(name));
-  const flushShare = `${((flushes.waited / lanes / putMs) * 100).toFixed(0).padStart(3)} % of the time in flushes`;
+  const getMs = await timeConcurrentWork(names, (name) => storage.get(name));
+  const flushShare = `${((flushes.waited / concurrency / putMs) * 100).toFixed(0).padStart(3)} % of the time in flushes`;
   print(
     `${isFlushing ? 'durable ' : 'unflushed'}  put ${formatObjectsPerSecond(putMs)}/s ${formatMegabytesPerSecond(putMs)} MB/s, ${flushShare}, ` +
-      `${(flushes.count / objects).toFixed(2)} flushes a put; get ${formatMegabytesPerSecond(get)} MB/s; ` +
-      `list ${((await timeListing(storage)) * 1000).toFixed(0)} µs an object`,
+      `${(flushes.count / objects).toFixed(2)} flushes a put; get ${formatMegabytesPerSecond(getMs)} MB/s; ` +
+      `list ${((await measureListingMsPerObject(storage)) * 1000).toFixed(0)} µs an object`,
   );
   await storage.close();
 }
 
 const benchFolder = await mkdtemp(path.join(process.argv[2] ?? tmpdir(), 'kloset-bench-'));
 try {
-  print(`${objects} objects of ${objectBytes} bytes, ${lanes} in flight, in ${path.dirname(benchFolder)}`);
+  print(
+    `${objects} objects of ${objectBytes} bytes, ${concurrency} in flight, in ${path.dirname(benchFolder)}`,
+  );
   for (let round = 0; round < rounds; round += 1) {
     for (const isFlushing of [true, false]) {
       await runBenchmark(path.join(benchFolder, `${round}-${isFlushing}`), isFlushing);

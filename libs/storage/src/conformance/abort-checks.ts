@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { type Check, assertSameBytes, listNames, rejectsWith } from './check.ts';
+import { type Check, assertSameBytes, listNames, assertRejectsWithCode } from './check.ts';
 
 export const abortChecks: readonly Check[] = [
   {
@@ -26,8 +26,8 @@ export const abortChecks: readonly Check[] = [
     async run({ storage }) {
       const part = randomBytes(1024 * 1024);
       const parts = Array.from({ length: 12 }, () => part);
-      const whole = Buffer.concat(parts);
-      let aborted = 0;
+      const wholeObject = Buffer.concat(parts);
+      let abortedCount = 0;
       for (let round = 0; round < 4; round += 1) {
         const controller = new AbortController();
         const name = `round-${round}`;
@@ -35,18 +35,18 @@ export const abortChecks: readonly Check[] = [
         const timer = setTimeout(() => controller.abort(), round * 4);
         try {
           await putting;
-          assertSameBytes(await storage.get(name), whole, name);
+          assertSameBytes(await storage.get(name), wholeObject, name);
         } catch (error) {
           assert.equal(error, controller.signal.reason);
           // A server that had already received the whole object may have kept it.
-          const isFree = (await storage.put(name, part)) === 'created';
-          assertSameBytes(await storage.get(name), isFree ? part : whole, name);
-          aborted += 1;
+          const wasNameFree = (await storage.put(name, part)) === 'created';
+          assertSameBytes(await storage.get(name), wasNameFree ? part : wholeObject, name);
+          abortedCount += 1;
         } finally {
           clearTimeout(timer);
         }
       }
-      assert.ok(aborted > 0, 'no put was aborted in time');
+      assert.ok(abortedCount > 0, 'no put was aborted in time');
     },
   },
   {
@@ -63,13 +63,13 @@ export const abortChecks: readonly Check[] = [
         await putting;
       }
       assert.deepEqual([...new Set(await putting)], ['created']);
-      await rejectsWith('storage.closed', storage.put('late', Buffer.from('x')));
-      await rejectsWith('storage.closed', storage.get('p/1'));
-      await rejectsWith('storage.closed', storage.stat('p/1'));
-      await rejectsWith('storage.closed', listNames(storage, ''));
-      await rejectsWith('storage.closed', storage.folders(''));
-      await rejectsWith('storage.closed', storage.delete('p/1'));
-      await rejectsWith('storage.closed', storage.now());
+      await assertRejectsWithCode('storage.closed', storage.put('late', Buffer.from('x')));
+      await assertRejectsWithCode('storage.closed', storage.get('p/1'));
+      await assertRejectsWithCode('storage.closed', storage.stat('p/1'));
+      await assertRejectsWithCode('storage.closed', listNames(storage, ''));
+      await assertRejectsWithCode('storage.closed', storage.folders(''));
+      await assertRejectsWithCode('storage.closed', storage.delete('p/1'));
+      await assertRejectsWithCode('storage.closed', storage.now());
       await storage.close();
     },
   },

@@ -66,7 +66,10 @@ export async function runCheck(
 }
 
 /** Fails unless the promise rejects with a `StorageError` of this code. */
-export async function rejectsWith(code: StorageErrorCode, promise: Promise<unknown>): Promise<void> {
+export async function assertRejectsWithCode(
+  code: StorageErrorCode,
+  promise: Promise<unknown>,
+): Promise<void> {
   await assert.rejects(promise, (error: unknown) => {
     assert.ok(isStorageError(error), `expected a StorageError, not ${String(error)}`);
     assert.equal(error.code, code);
@@ -74,7 +77,7 @@ export async function rejectsWith(code: StorageErrorCode, promise: Promise<unkno
   });
 }
 
-export async function listInfos(
+export async function listObjectInfos(
   storage: Storage,
   prefix: string,
   options?: ListOptions,
@@ -85,13 +88,13 @@ export async function listInfos(
 }
 
 export async function listNames(storage: Storage, prefix: string, options?: ListOptions): Promise<string[]> {
-  return (await listInfos(storage, prefix, options)).map(({ name }) => name);
+  return (await listObjectInfos(storage, prefix, options)).map(({ name }) => name);
 }
 
 /** Compares bytes without printing megabytes when they differ. */
-export function assertSameBytes(actual: Uint8Array, expected: Uint8Array, of: string): void {
-  assert.equal(actual.byteLength, expected.byteLength, `the length of ${of}`);
-  assert.ok(Buffer.compare(actual, expected) === 0, `the bytes of ${of}`);
+export function assertSameBytes(actual: Uint8Array, expected: Uint8Array, subject: string): void {
+  assert.equal(actual.byteLength, expected.byteLength, `the length of ${subject}`);
+  assert.ok(Buffer.compare(actual, expected) === 0, `the bytes of ${subject}`);
 }
 
 /** The bytes that a racing writer stores under a name. The content identifies the writer. */

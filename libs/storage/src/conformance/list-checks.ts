@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type Storage } from '../storage.ts';
-import { type Check, listInfos, listNames } from './check.ts';
+import { type Check, listObjectInfos, listNames } from './check.ts';
 
 async function putAll(storage: Storage, names: readonly string[]): Promise<void> {
   await Promise.all(names.map((name) => storage.put(name, Buffer.from(name))));
@@ -63,11 +63,11 @@ export const listChecks: readonly Check[] = [
       const names = ['a-b/c', 'a/0', 'a/b/c', 'a/b/d', 'a/b0', 'a0', 'b/c'];
       await putAll(storage, names);
       for (const after of [...names, 'a/', 'a/b', 'a/b/', 'a/b/cc', 'z']) {
-        const behind = names.filter((name) => name > after);
-        assert.deepEqual(await listNames(storage, '', { after }), behind);
+        const laterNames = names.filter((name) => name > after);
+        assert.deepEqual(await listNames(storage, '', { after }), laterNames);
         assert.deepEqual(
           await listNames(storage, 'a/', { after }),
-          behind.filter((name) => name.startsWith('a/')),
+          laterNames.filter((name) => name.startsWith('a/')),
         );
       }
     },
@@ -76,7 +76,7 @@ export const listChecks: readonly Check[] = [
     title: 'lists the same information that stat returns',
     async run({ storage }) {
       await putAll(storage, ['x/one', 'x/two/three', 'x/two/four-and-more']);
-      const listed = await listInfos(storage, 'x/');
+      const listed = await listObjectInfos(storage, 'x/');
       assert.equal(listed.length, 3);
       for (const info of listed) assert.deepEqual({ ...info }, { ...(await storage.stat(info.name)) });
     },
@@ -120,12 +120,12 @@ export const listChecks: readonly Check[] = [
     title: 'misses no existing object while others are added and deleted',
     async run({ place, storage, open }) {
       const length = Math.min(place.crowd ?? 80, 80);
-      const staying = Array.from({ length }, (_, at) => `s/${at}-stays`);
-      const going = Array.from({ length }, (_, at) => `s/${at}-goes`);
-      await putAll(storage, [...staying, ...going]);
+      const keptNames = Array.from({ length }, (_, at) => `s/${at}-stays`);
+      const namesToDelete = Array.from({ length }, (_, at) => `s/${at}-goes`);
+      await putAll(storage, [...keptNames, ...namesToDelete]);
       const other = await open();
       const changes = Promise.all(
-        going.map(async (name, at) => {
+        namesToDelete.map(async (name, at) => {
           await other.delete(name);
           await other.put(`s/${at}-comes`, Buffer.from('x'));
         }),
@@ -133,7 +133,7 @@ export const listChecks: readonly Check[] = [
       const seen = await listNames(storage, 's/').finally(() => changes);
       assert.deepEqual(
         seen.filter((name) => name.endsWith('stays')),
-        [...staying].sort(),
+        [...keptNames].sort(),
       );
       assert.deepEqual(seen, [...new Set(seen)].sort());
     },

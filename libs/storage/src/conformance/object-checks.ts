@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { assertSameBytes, type Check, listNames, rejectsWith } from './check.ts';
+import { assertSameBytes, type Check, listNames, assertRejectsWithCode } from './check.ts';
 
-const odd = [
+const invalidNames = [
   '',
   '/',
   '.',
@@ -30,7 +30,7 @@ const odd = [
   Array.from({ length: 60 }, () => 'abcdefgh').join('/'),
 ];
 
-const longest = [
+const longestValidNames = [
   'a'.repeat(128),
   Array.from({ length: 4 }, (_, at) => String(at).repeat(at === 0 ? 125 : 128)).join('/'),
 ];
@@ -39,11 +39,11 @@ export const nameChecks: readonly Check[] = [
   {
     title: 'rejects invalid names in every operation and stores nothing',
     async run({ storage }) {
-      for (const name of odd) {
-        await rejectsWith('storage.bad-name', storage.put(name, Buffer.from('x')));
-        await rejectsWith('storage.bad-name', storage.get(name));
-        await rejectsWith('storage.bad-name', storage.stat(name));
-        await rejectsWith('storage.bad-name', storage.delete(name));
+      for (const name of invalidNames) {
+        await assertRejectsWithCode('storage.bad-name', storage.put(name, Buffer.from('x')));
+        await assertRejectsWithCode('storage.bad-name', storage.get(name));
+        await assertRejectsWithCode('storage.bad-name', storage.stat(name));
+        await assertRejectsWithCode('storage.bad-name', storage.delete(name));
       }
       assert.deepEqual(await listNames(storage, ''), []);
     },
@@ -52,8 +52,8 @@ export const nameChecks: readonly Check[] = [
     title: 'rejects a prefix that is invalid or does not end with a slash',
     async run({ storage }) {
       for (const prefix of ['a', 'a/b', '/', '../', 'a//', 'A/', './']) {
-        await rejectsWith('storage.bad-name', listNames(storage, prefix));
-        await rejectsWith('storage.bad-name', storage.folders(prefix));
+        await assertRejectsWithCode('storage.bad-name', listNames(storage, prefix));
+        await assertRejectsWithCode('storage.bad-name', storage.folders(prefix));
       }
     },
   },
@@ -61,7 +61,7 @@ export const nameChecks: readonly Check[] = [
     title: 'supports every allowed character and the maximum name lengths',
     async run({ storage }) {
       const names = [
-        ...longest,
+        ...longestValidNames,
         'clusters/00ff/chunks/' + 'ab'.repeat(32),
         'keys/alice-0123456789abcdef.age',
         'kloset.json',
@@ -182,8 +182,8 @@ export const readChecks: readonly Check[] = [
     async run({ storage }) {
       await storage.put('a/b', Buffer.from('x'));
       for (const name of ['c', 'a/c', 'c/d', 'a/bc', 'a/b.x', 'a/b/c']) {
-        await rejectsWith('storage.not-found', storage.get(name));
-        await rejectsWith('storage.not-found', storage.get(name, { offset: 0, length: 0 }));
+        await assertRejectsWithCode('storage.not-found', storage.get(name));
+        await assertRejectsWithCode('storage.not-found', storage.get(name, { offset: 0, length: 0 }));
         assert.equal(await storage.stat(name), undefined);
       }
     },
@@ -228,17 +228,17 @@ export const readChecks: readonly Check[] = [
         [0, Infinity],
       ] as const;
       for (const [offset, length] of ranges) {
-        await rejectsWith('storage.bad-range', storage.get('object', { offset, length }));
+        await assertRejectsWithCode('storage.bad-range', storage.get('object', { offset, length }));
       }
-      await rejectsWith('storage.bad-range', storage.get('empty', { offset: 0, length: 1 }));
+      await assertRejectsWithCode('storage.bad-range', storage.get('empty', { offset: 0, length: 1 }));
     },
   },
   {
     title: 'rejects a read that exceeds maxBytes',
     async run({ storage }) {
       await storage.put('object', randomBytes(1000));
-      await rejectsWith('storage.too-large', storage.get('object', undefined, { maxBytes: 999 }));
-      await rejectsWith(
+      await assertRejectsWithCode('storage.too-large', storage.get('object', undefined, { maxBytes: 999 }));
+      await assertRejectsWithCode(
         'storage.too-large',
         storage.get('object', { offset: 0, length: 11 }, { maxBytes: 10 }),
       );
@@ -279,7 +279,7 @@ export const deleteChecks: readonly Check[] = [
       for (const name of ['d/a', 'd/ab', 'd/a-b', 'e']) await storage.put(name, Buffer.from(name));
       await other.stat('d/a');
       await storage.delete('d/a');
-      await rejectsWith('storage.not-found', other.get('d/a'));
+      await assertRejectsWithCode('storage.not-found', other.get('d/a'));
       assert.equal(await storage.stat('d/a'), undefined);
       assert.deepEqual(await listNames(other, ''), ['d/a-b', 'd/ab', 'e']);
     },

@@ -11,12 +11,12 @@ import { type Storage } from '../storage.ts';
 import { bytesForRacingWriter } from './check.ts';
 
 /** The number of concurrent puts, as in a backup. */
-const lanes = 4;
+const concurrentPuts = 4;
 
 /** More objects than any check waits for. The limit lets a slower reader finish reading all of them. */
-const mostObjects = 60;
+const maxObjects = 60;
 
-async function racePuts(storage: Storage, id: string, count: number): Promise<void> {
+async function runPutsOnStartSignal(storage: Storage, id: string, count: number): Promise<void> {
   process.stdout.write('ready\n');
   await once(process.stdin, 'data');
   process.stdin.pause();
@@ -29,26 +29,26 @@ async function racePuts(storage: Storage, id: string, count: number): Promise<vo
       if ((await storage.put(name, bytesForRacingWriter(id, name))) === 'created') created.push(name);
     }
   };
-  await Promise.all(Array.from({ length: lanes }, runPutLoop));
+  await Promise.all(Array.from({ length: concurrentPuts }, runPutLoop));
   process.stdout.write(`${JSON.stringify(created)}\n`);
   await storage.close();
 }
 
 async function writeUntilKilled(storage: Storage, prefix: string): Promise<void> {
-  let begun = 0;
+  let startedPutCount = 0;
   const runPutLoop = async (): Promise<void> => {
-    while ((begun += 1) <= mostObjects) {
+    while ((startedPutCount += 1) <= maxObjects) {
       const bytes = randomBytes(100_000 + Math.floor(Math.random() * 1_000_000));
       const name = prefix + createHash('sha256').update(bytes).digest('hex');
       await storage.put(name, bytes);
       process.stdout.write(`${name}\n`);
     }
   };
-  await Promise.all(Array.from({ length: lanes }, runPutLoop));
+  await Promise.all(Array.from({ length: concurrentPuts }, runPutLoop));
   process.stdin.resume();
 }
 
 const [url = '', mode, argument = '', count] = process.argv.slice(2);
 const storage = await openStorage(url);
-if (mode === 'race') await racePuts(storage, argument, Number(count));
+if (mode === 'race') await runPutsOnStartSignal(storage, argument, Number(count));
 else await writeUntilKilled(storage, argument);

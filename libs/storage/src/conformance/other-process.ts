@@ -18,7 +18,7 @@ interface Racer {
   readonly race: () => Promise<RaceResult>;
 }
 
-export async function startRacer(
+export async function startCompetingWriterProcess(
   address: StoragePlace['address'],
   id: string,
   count: number,
@@ -69,15 +69,15 @@ function startProcess(address: StoragePlace['address'], args: readonly string[])
     stdio: ['pipe', 'pipe', 'pipe'],
   });
   const ended = once(child, 'close');
-  let complaints = '';
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (complaints += text));
+  let stderrText = '';
+  child.stderr.setEncoding('utf8').on('data', (text: string) => (stderrText += text));
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   return {
     child,
     ended,
     async nextLine() {
       const { value, done } = await lines.next();
-      if (done === true) throw new Error(`the other process ended: ${complaints}`);
+      if (done === true) throw new Error(`the other process ended: ${stderrText}`);
       return value;
     },
     async restOfLines() {

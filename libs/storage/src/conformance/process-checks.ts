@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Storage } from '../storage.ts';
 import { isStorageError } from '../storage-error.ts';
 import { assertSameBytes, type Check, listNames, bytesForRacingWriter } from './check.ts';
-import { type RaceResult, startRacer, startWriter } from './other-process.ts';
+import { type RaceResult, startCompetingWriterProcess, startWriter } from './other-process.ts';
 
 export const raceChecks: readonly Check[] = [
   {
@@ -14,12 +14,12 @@ export const raceChecks: readonly Check[] = [
       const clients = await Promise.all(Array.from({ length: place.clients ?? 20 }, () => open()));
       for (let round = 0; round < 2; round += 1) {
         const name = `folder-${round}/raced`;
-        const all = clients.map((_, at) => randomBytes(10_000 + at));
-        const outcomes = await Promise.all(clients.map((client, at) => client.put(name, all[at]!)));
+        const payloads = clients.map((_, at) => randomBytes(10_000 + at));
+        const outcomes = await Promise.all(clients.map((client, at) => client.put(name, payloads[at]!)));
         const winners = outcomes.flatMap((outcome, at) => (outcome === 'created' ? [at] : []));
         assert.equal(winners.length, 1, `${winners.length} clients got "created"`);
         for (const client of clients.slice(0, 3)) {
-          assertSameBytes(await client.get(name), all[winners[0]!]!, "the winner's object");
+          assertSameBytes(await client.get(name), payloads[winners[0]!]!, "the winner's object");
         }
       }
     },
@@ -28,11 +28,11 @@ export const raceChecks: readonly Check[] = [
     title: 'lets exactly one of twenty puts of one client create an object',
     needs: ['exclusivePut'],
     async run({ storage }) {
-      const all = Array.from({ length: 20 }, (_, at) => randomBytes(20_000 + at));
-      const outcomes = await Promise.all(all.map((bytes) => storage.put('new/folder/raced', bytes)));
+      const payloads = Array.from({ length: 20 }, (_, at) => randomBytes(20_000 + at));
+      const outcomes = await Promise.all(payloads.map((bytes) => storage.put('new/folder/raced', bytes)));
       assert.equal(outcomes.filter((outcome) => outcome === 'created').length, 1);
       const stored = await storage.get('new/folder/raced');
-      assertSameBytes(stored, all[outcomes.indexOf('created')]!, "the winner's object");
+      assertSameBytes(stored, payloads[outcomes.indexOf('created')]!, "the winner's object");
     },
   },
   {
@@ -41,7 +41,9 @@ export const raceChecks: readonly Check[] = [
     startsProcesses: true,
     async run({ place, storage }) {
       const count = 30;
-      const racers = await Promise.all(['one', 'two'].map((id) => startRacer(place.address, id, count)));
+      const racers = await Promise.all(
+        ['one', 'two'].map((id) => startCompetingWriterProcess(place.address, id, count)),
+      );
       const results = await Promise.all(racers.map((racer) => racer.race()));
       const created = results.map((result: RaceResult) => new Set(result.created));
       for (const name of await listNames(storage, 'race/')) {
@@ -57,20 +59,20 @@ export const raceChecks: readonly Check[] = [
     async run({ storage, open }) {
       const reader = await open();
       const bytes = randomBytes(1024 * 1024);
-      const [writer, looker] = [{ done: false }, { done: false }];
-      let seen = 0;
+      const [writer, readerState] = [{ done: false }, { done: false }];
+      let verifiedCount = 0;
       const writing = (async () => {
         // On a busy server, the reader's first listing may take longer than all twelve puts.
-        for (let at = 0; !looker.done && (at < 12 || (seen === 0 && at < 500)); at += 1)
+        for (let at = 0; !readerState.done && (at < 12 || (verifiedCount === 0 && at < 500)); at += 1)
           await storage.put(watchedObjectName(at), bytes);
       })().finally(() => (writer.done = true));
       try {
-        while (!writer.done) seen = await verifyNewObjects(reader, seen, bytes);
+        while (!writer.done) verifiedCount = await verifyNewObjects(reader, verifiedCount, bytes);
       } finally {
-        looker.done = true;
+        readerState.done = true;
         await writing;
       }
-      assert.ok(seen > 0, 'the reader saw no object while the writer was running');
+      assert.ok(verifiedCount > 0, 'the reader saw no object while the writer was running');
     },
   },
   {
@@ -94,23 +96,23 @@ const watchedObjectName = (at: number): string => `watched/${String(at).padStart
  *
  * @returns the number of objects that exist
  */
-async function verifyNewObjects(reader: Storage, seen: number, bytes: Buffer): Promise<number> {
-  let there = seen;
+async function verifyNewObjects(reader: Storage, verifiedCount: number, bytes: Buffer): Promise<number> {
+  let objectCount = verifiedCount;
   for await (const info of reader.list(
     'watched/',
-    seen === 0 ? {} : { after: watchedObjectName(seen - 1) },
+    verifiedCount === 0 ? {} : { after: watchedObjectName(verifiedCount - 1) },
   )) {
     assert.equal(info.size, bytes.byteLength, `${info.name} was listed`);
-    there += 1;
+    objectCount += 1;
   }
-  for (let at = seen; at <= there; at += 1) {
-    const got = await reader.get(watchedObjectName(at)).catch((error: unknown) => {
-      if (at === there && isStorageError(error) && error.code === 'storage.not-found') return bytes;
+  for (let at = verifiedCount; at <= objectCount; at += 1) {
+    const actualBytes = await reader.get(watchedObjectName(at)).catch((error: unknown) => {
+      if (at === objectCount && isStorageError(error) && error.code === 'storage.not-found') return bytes;
       throw error;
     });
-    assertSameBytes(got, bytes, watchedObjectName(at));
+    assertSameBytes(actualBytes, bytes, watchedObjectName(at));
   }
-  return there;
+  return objectCount;
 }
 
 export const crashChecks: readonly Check[] = [
@@ -120,8 +122,8 @@ export const crashChecks: readonly Check[] = [
     async run({ place, storage }) {
       for (let round = 0; round < (place.kills ?? 3); round += 1) {
         const prefix = `killed/${round}/`;
-        const acknowledged = await killWriter(place.address, prefix, round);
-        const visible = await verifyObjects(storage, prefix);
+        const acknowledged = await startAndKillWriter(place.address, prefix, round);
+        const visible = await verifyObjectDigests(storage, prefix);
         for (const name of acknowledged) assert.ok(visible.has(name), `${name} was acknowledged`);
         for (const name of visible) await storage.delete(name);
       }
@@ -132,11 +134,11 @@ export const crashChecks: readonly Check[] = [
     startsProcesses: true,
     async run({ place, storage }) {
       const writer = startWriter(place.address, 'watched/');
-      const whole = new Set<string>();
-      for (let looks = 0; looks < 5; looks += 1) {
+      const verifiedNames = new Set<string>();
+      for (let checkCount = 0; checkCount < 5; checkCount += 1) {
         const acknowledged = await writer.nextAcknowledged();
-        await verifyObjects(storage, 'watched/', whole);
-        assert.ok(whole.has(acknowledged));
+        await verifyObjectDigests(storage, 'watched/', verifiedNames);
+        assert.ok(verifiedNames.has(acknowledged));
       }
       await writer.kill();
     },
@@ -145,11 +147,11 @@ export const crashChecks: readonly Check[] = [
     title: 'accepts new objects after a writer was killed',
     startsProcesses: true,
     async run({ place, storage, open }) {
-      await killWriter(place.address, 'killed/', 1);
+      await startAndKillWriter(place.address, 'killed/', 1);
       const before = await listNames(storage, 'killed/');
       assert.equal(await (await open()).put('again/whole', Buffer.from('put again')), 'created');
       // The server may still be finishing the writer's last requests, so more complete objects may appear.
-      const after = await verifyObjects(storage, 'killed/');
+      const after = await verifyObjectDigests(storage, 'killed/');
       for (const name of before) assert.ok(after.has(name), name);
       assert.deepEqual(await listNames(storage, 'again/'), ['again/whole']);
     },
@@ -157,7 +159,7 @@ export const crashChecks: readonly Check[] = [
 ];
 
 /** Kills a writer while it works and returns the names that it had acknowledged. */
-async function killWriter(
+async function startAndKillWriter(
   address: { url: string },
   prefix: string,
   round: number,
@@ -175,7 +177,7 @@ async function killWriter(
  *
  * @param names objects that were verified earlier and are not read again
  */
-async function verifyObjects(
+async function verifyObjectDigests(
   storage: Storage,
   prefix: string,
   names = new Set<string>(),

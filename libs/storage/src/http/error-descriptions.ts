@@ -42,7 +42,7 @@ export const THROTTLED: ErrorDescription = {
 };
 
 /** @param server the expected kind of server, such as `an S3 server` */
-export function unparsableResponse(server: string): ErrorDescription {
+export function describeUnparsableResponse(server: string): ErrorDescription {
   return {
     code: 'storage.bad-answer',
     problem: "the server's response could not be parsed",
@@ -51,7 +51,7 @@ export function unparsableResponse(server: string): ErrorDescription {
 }
 
 /** Describes an error code that has no specific handling. */
-export function unknownServerError(answer: string): ErrorDescription {
+export function describeUnknownServerError(answer: string): ErrorDescription {
   return {
     code: 'storage.io',
     problem: `the server answered ${answer}`,
@@ -72,7 +72,7 @@ export function classifyStatus(status: number | undefined): ErrorDescription | u
 }
 
 /** Descriptions of network errors, by Node's error code. */
-const byNetwork: Readonly<Record<string, string>> = {
+const networkProblemsByCode: Readonly<Record<string, string>> = {
   ENOTFOUND: 'its host name was not found',
   EAI_AGAIN: 'the DNS lookup failed',
   EAI_FAIL: 'the DNS lookup failed',
@@ -90,7 +90,7 @@ const byNetwork: Readonly<Record<string, string>> = {
   TimeoutError: 'it did not answer in time',
 };
 
-const byValidity: Readonly<Record<string, string>> = {
+const certificateProblemsByCode: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'has expired',
   CERT_NOT_YET_VALID: 'is not valid yet',
 };
@@ -98,9 +98,9 @@ const byValidity: Readonly<Record<string, string>> = {
 /**
  * Describes a network or TLS failure. Returns undefined for other errors.
  *
- * @param trust advice on how to trust the server's CA
+ * @param caTrustAdvice advice on how to trust the server's CA
  */
-export function classifyConnectionError(error: Error, trust: string): ErrorDescription | undefined {
+export function classifyConnectionError(error: Error, caTrustAdvice: string): ErrorDescription | undefined {
   const code = String((error as { code?: unknown }).code);
   if (code === 'EPROTO' || /wrong version number|packet length too long/.test(error.message)) {
     return {
@@ -109,10 +109,13 @@ export function classifyConnectionError(error: Error, trust: string): ErrorDescr
       advice: "Use an http:// endpoint, or the server's TLS port.",
     };
   }
-  const network = findNetworkCode(error);
-  if (network !== undefined)
-    return { ...SERVER_FAILURE, problem: `the server is unavailable: ${byNetwork[network]}` };
-  const validityProblem = byValidity[code];
+  const networkErrorCode = findNetworkErrorCode(error);
+  if (networkErrorCode !== undefined)
+    return {
+      ...SERVER_FAILURE,
+      problem: `the server is unavailable: ${networkProblemsByCode[networkErrorCode]}`,
+    };
+  const validityProblem = certificateProblemsByCode[code];
   if (validityProblem !== undefined) {
     return {
       code: 'storage.denied',
@@ -124,17 +127,17 @@ export function classifyConnectionError(error: Error, trust: string): ErrorDescr
   return {
     code: 'storage.denied',
     problem: "the server's certificate is not trusted",
-    advice: `${trust}, and check the endpoint.`,
+    advice: `${caTrustAdvice}, and check the endpoint.`,
   };
 }
 
-function findNetworkCode(error: Error): string | undefined {
+function findNetworkErrorCode(error: Error): string | undefined {
   for (let currentError: unknown = error; isError(currentError); currentError = currentError.cause) {
     const code = (currentError as { code?: unknown }).code;
-    if (typeof code === 'string' && Object.hasOwn(byNetwork, code)) return code;
-    if (Object.hasOwn(byNetwork, currentError.name)) return currentError.name;
+    if (typeof code === 'string' && Object.hasOwn(networkProblemsByCode, code)) return code;
+    if (Object.hasOwn(networkProblemsByCode, currentError.name)) return currentError.name;
     const nestedError = (currentError as { errors?: unknown[] }).errors?.[0];
-    if (isError(nestedError)) return findNetworkCode(nestedError);
+    if (isError(nestedError)) return findNetworkErrorCode(nestedError);
     if (/socket hang up|aborted/.test(currentError.message) && code === undefined) return 'ECONNRESET';
   }
   return undefined;

@@ -82,28 +82,30 @@ async function probeLockWithDuration(
     firstVersion = await probe.put('first', lockedUntil);
     secondVersion = await probe.put('second', lockedUntil);
   } catch (error) {
-    const reason = probe.refusal(error);
-    if (reason === undefined) throw error;
-    return reason;
+    const refusalResult = probe.refusal(error);
+    if (refusalResult === undefined) throw error;
+    return refusalResult;
   }
   if (firstVersion === undefined || secondVersion === undefined)
     return { enforced: false, reason: 'the server keeps no versions', isLockable: false };
-  const isKept = await probe.exists(firstVersion);
-  const isRefused = !(await probe.remove(firstVersion));
+  const survivedOverwrite = await probe.exists(firstVersion);
+  const wasDeletionRefused = !(await probe.remove(firstVersion));
   // The server's clock may be up to a second ahead of its `Date` headers.
-  const isInTime = clock.now() + 1000 < lockedUntil.getTime();
+  const wasTriedBeforeExpiry = clock.now() + 1000 < lockedUntil.getTime();
   await sleep(Math.max(0, lockedUntil.getTime() - clock.now()), undefined, { signal });
-  const isRemovable =
-    (await removeAfterExpiry(probe, secondVersion, signal)) &&
-    (await removeAfterExpiry(probe, firstVersion, signal));
-  if (!isKept)
+  const wasRemovedAfterExpiry =
+    (await tryRemoveAfterLockExpiry(probe, secondVersion, signal)) &&
+    (await tryRemoveAfterLockExpiry(probe, firstVersion, signal));
+  if (!survivedOverwrite)
     return {
       enforced: false,
       reason: 'a locked object was lost when it was overwritten',
     };
-  if (!isRefused)
-    return isInTime ? { enforced: false, reason: 'an object was removed although it was locked' } : undefined;
-  if (isRemovable) return { enforced: true, isLockable: true };
+  if (!wasDeletionRefused)
+    return wasTriedBeforeExpiry
+      ? { enforced: false, reason: 'an object was removed although it was locked' }
+      : undefined;
+  if (wasRemovedAfterExpiry) return { enforced: true, isLockable: true };
   return {
     enforced: undefined,
     reason:
@@ -111,7 +113,11 @@ async function probeLockWithDuration(
   };
 }
 
-async function removeAfterExpiry(probe: LockProbe, version: string, signal: AbortSignal): Promise<boolean> {
+async function tryRemoveAfterLockExpiry(
+  probe: LockProbe,
+  version: string,
+  signal: AbortSignal,
+): Promise<boolean> {
   for (let attempts = 1; !(await probe.remove(version)); attempts += 1) {
     if (attempts === MAX_ATTEMPTS) return false;
     await sleep(500, undefined, { signal });
@@ -119,7 +125,7 @@ async function removeAfterExpiry(probe: LockProbe, version: string, signal: Abor
   return true;
 }
 
-export function lockReport(
+export function buildLockReport(
   reportedSettings: ReportedLockSettings,
   { enforced, reason, isLockable }: LockTestResult,
 ): LockReport {

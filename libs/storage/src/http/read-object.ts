@@ -16,7 +16,7 @@ interface Answer {
 /**
  * Reads an object or a byte range, and detects responses that are too long, too short or corrupt.
  *
- * @param ask sends the GET request for the object or range
+ * @param sendGetRequest sends the GET request for the object or range
  * @param readMetadata returns the object's metadata; used for an empty range, which HTTP cannot request
  */
 export async function readObject(
@@ -24,7 +24,7 @@ export async function readObject(
   name: string,
   range: ByteRange | undefined,
   { signal, maxBytes = Number.MAX_SAFE_INTEGER }: GetOptions,
-  ask: (abortSignal: AbortSignal) => Promise<Answer>,
+  sendGetRequest: (abortSignal: AbortSignal) => Promise<Answer>,
   readMetadata: () => Promise<ObjectInfo | undefined>,
 ): Promise<Buffer> {
   if (range !== undefined) {
@@ -37,20 +37,20 @@ export async function readObject(
       return Buffer.allocUnsafeSlow(0);
     }
   }
-  return request(`read ${name}`, signal, 0, async (abortSignal, allow) => {
-    const { body, length, contentRange, md5 } = await ask(abortSignal);
+  return request(`read ${name}`, signal, 0, async (abortSignal, extendDeadline) => {
+    const { body, length, contentRange, md5 } = await sendGetRequest(abortSignal);
     if (body === undefined || length === undefined) {
       body?.destroy();
       throw new StorageError('storage.bad-answer', `The server did not report the size of ${name}.`);
     }
     try {
-      if (range !== undefined) requireRange(name, range, length, contentRange);
+      if (range !== undefined) requireResponseMatchesRange(name, range, length, contentRange);
       if (length > maxBytes) throw tooLargeError(name, length, maxBytes);
     } catch (error) {
       body.destroy();
       throw error;
     }
-    const bytes = await readBody(body, length, name, allow);
+    const bytes = await readBody(body, length, name, extendDeadline);
     const isIntact = range !== undefined || !md5?.length || getFips() !== 0 || matchesMd5(bytes, md5);
     if (!isIntact) throw badBodyError(name, CHECKSUM_MISMATCH, true);
     return bytes;
@@ -68,7 +68,7 @@ function matchesMd5(bytes: Buffer, md5: Uint8Array): boolean {
 /**
  * Servers truncate a range that extends past the end of the object, so compare the response with the request.
  */
-function requireRange(
+function requireResponseMatchesRange(
   name: string,
   range: ByteRange,
   length: number,

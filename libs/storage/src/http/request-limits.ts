@@ -51,15 +51,15 @@ export type Request = <T>(
 ) => Promise<T>;
 
 /**
- * @param place describes the bucket or container in messages
+ * @param describeLocation describes the bucket or container in messages
  * @param translate converts a backend error into a storage error
  */
 export function createBoundedRequestRunner(
   limits: HttpLimits,
-  place: () => string,
+  describeLocation: () => string,
   translate: (error: unknown, operation: string) => unknown,
 ): Request {
-  const slots = createAdaptiveLimiter(limits.requestsAtOnce, isOverload);
+  const slots = createAdaptiveLimiter(limits.requestsAtOnce, isThrottlingOrTimeoutError);
   return (operation, signal, bytes, work) =>
     slots.run(async () => {
       signal?.throwIfAborted();
@@ -70,9 +70,10 @@ export function createBoundedRequestRunner(
         return await work(combinedSignal, deadline.allow);
       } catch (error) {
         signal?.throwIfAborted();
-        if (error instanceof HttpError) throw toStorageError(error, `Could not ${operation} in ${place()}`);
+        if (error instanceof HttpError)
+          throw toStorageError(error, `Could not ${operation} in ${describeLocation()}`);
         throw deadline.signal.aborted
-          ? timeoutError(operation, place(), deadline.signal.reason)
+          ? timeoutError(operation, describeLocation(), deadline.signal.reason)
           : translate(error, operation);
       } finally {
         deadline.clear();
@@ -87,7 +88,7 @@ const TIMEOUT_NAMES: readonly unknown[] = ['TimeoutError', 'RequestTimeout'];
  * Whether the error calls for lower concurrency. Besides explicit throttling, timeouts count: on a slow link,
  * concurrent requests share the bandwidth and would all time out on every retry.
  */
-function isOverload(error: unknown): boolean {
+function isThrottlingOrTimeoutError(error: unknown): boolean {
   if (!(error instanceof StorageError)) return false;
   return (
     error.code === 'storage.throttled' || TIMEOUT_NAMES.includes((error.cause as Error | undefined)?.name)
@@ -152,23 +153,23 @@ export function createAdaptiveLimiter(
   const slots = new Semaphore(maxRequests);
   let successes = 0;
   /** Counts the reductions. Requests that started before the latest one do not affect the limit again. */
-  let slowedDown = 0;
+  let slowdownCount = 0;
 
   return {
     async run(work, signal) {
       const release = await slots.acquire({ signal });
-      const slowdownsAtStart = slowedDown;
+      const slowdownsAtStart = slowdownCount;
       try {
         const result = await work();
-        if (slowdownsAtStart === slowedDown) successes += 1;
+        if (slowdownsAtStart === slowdownCount) successes += 1;
         if (slots.capacity < maxRequests && successes >= slots.capacity) {
           slots.capacity += 1;
           successes = 0;
         }
         return result;
       } catch (error) {
-        if (slowdownsAtStart === slowedDown && asksToSlowDown(error)) {
-          slowedDown += 1;
+        if (slowdownsAtStart === slowdownCount && asksToSlowDown(error)) {
+          slowdownCount += 1;
           slots.capacity = Math.max(1, Math.floor(slots.capacity / 2));
           successes = 0;
         }
@@ -213,9 +214,12 @@ export function createServerClock(): ServerClock {
   };
 }
 
-/** @param ask sends any request; it is only called if no response has provided the time yet */
-export async function readServerTime(clock: ServerClock, ask: () => Promise<unknown>): Promise<Date> {
-  if (clock.offset === undefined) await ask();
+/** @param sendAnyRequest sends any request; it is only called if no response has provided the time yet */
+export async function readServerTime(
+  clock: ServerClock,
+  sendAnyRequest: () => Promise<unknown>,
+): Promise<Date> {
+  if (clock.offset === undefined) await sendAnyRequest();
   if (clock.offset !== undefined) return new Date(clock.now());
   throw new StorageError('storage.bad-answer', 'The server does not report its time.', {
     advice: 'Check that the endpoint is correct.',

@@ -3,7 +3,7 @@ import { chownSync, lstatSync, mkdirSync, readdirSync, symlinkSync, writeFileSyn
 import path from 'node:path';
 import { needs } from '@etcd-kloset/testing';
 import { openStorage } from '../open-storage.ts';
-import { chownRootFiles, makeFolderForOwner } from './file-ownership.ts';
+import { chownRootFilesToFolderOwner, createFolderInheritingOwner } from './file-ownership.ts';
 import { temporaryRoot } from './testing/temporary-root.ts';
 
 const SERVICE = { uid: 23_456, gid: 23_457 };
@@ -33,7 +33,9 @@ needs('root').describe('files that root creates', () => {
   });
 
   it('in new folders belong to the owner of the nearest existing folder', async () => {
-    expect(await makeFolderForOwner(path.join(root.path, 'cache/etcd-kloset/id'), 0o700)).toEqual(SERVICE);
+    expect(await createFolderInheritingOwner(path.join(root.path, 'cache/etcd-kloset/id'), 0o700)).toEqual(
+      SERVICE,
+    );
     expect(listOwners(root.path)).toEqual([SERVICE, SERVICE, SERVICE]);
   });
 
@@ -46,7 +48,7 @@ needs('root').describe('files that root creates', () => {
       writeFileSync(path.join(root.path, 'redis/dump'), 'x');
       symlinkSync(elsewhere, path.join(root.path, 'link'));
       symlinkSync(path.join(elsewhere, 'secret'), path.join(root.path, 'redis/link'));
-      await chownRootFiles(root.path);
+      await chownRootFilesToFolderOwner(root.path);
       expect(readOwner(path.join(root.path, 'redis/dump'))).toEqual(SERVICE);
       expect([readOwner(elsewhere), ...listOwners(elsewhere)]).toEqual([
         { uid: 0, gid: 0 },

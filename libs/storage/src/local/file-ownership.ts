@@ -46,7 +46,7 @@ export function withFileOwner(disk: Disk, owner: Owner): Disk {
  *
  * @returns the owner that files in the folder should get, as `chooseOwnerForNewFiles` returns it
  */
-export async function makeFolderForOwner(folder: string, mode: number): Promise<Owner | undefined> {
+export async function createFolderInheritingOwner(folder: string, mode: number): Promise<Owner | undefined> {
   const absolutePath = path.resolve(folder);
   const firstCreatedFolder = await mkdir(absolutePath, { recursive: true, mode });
   if (process.geteuid?.() !== ROOT) return undefined;
@@ -77,7 +77,7 @@ export async function chownFile(file: Pick<FileHandle, 'chown'>, { uid, gid }: O
  * Hands everything that root owns in a folder tree to the folder's owner. Use it for folders that other
  * programs write to.
  */
-export async function chownRootFiles(folder: string): Promise<void> {
+export async function chownRootFilesToFolderOwner(folder: string): Promise<void> {
   const owner = chooseOwnerForNewFiles(await stat(folder));
   if (owner !== undefined) await chownRecursively(folder, owner);
 }

@@ -38,7 +38,7 @@ export async function openFileTree(
   givenDisk: Disk,
   url: string = pathToFileURL(root).href,
 ): Promise<FileTree> {
-  const rootStats = await statFolder(givenDisk, root, url);
+  const rootStats = await statRootFolder(givenDisk, root, url);
   const owner = givenDisk.isRemote === true ? undefined : chooseOwnerForNewFiles(rootStats);
   const disk = owner === undefined ? givenDisk : withFileOwner(givenDisk, owner);
   const durableFolders = await canSyncFolders(disk, root);
@@ -53,19 +53,19 @@ export async function openFileTree(
     // New folders inherit the permissions that the owner chose for the root.
     folders: createFolderManager(disk, root, rootStats.mode & 0o777, durableFolders),
     async assertRootUnchanged() {
-      const now = await statFolder(disk, root, url);
-      if (now.dev !== rootStats.dev || now.ino !== rootStats.ino)
-        throw missingError(url, 'was replaced or unmounted');
+      const currentRootStats = await statRootFolder(disk, root, url);
+      if (currentRootStats.dev !== rootStats.dev || currentRootStats.ino !== rootStats.ino)
+        throw missingStoreFolderError(url, 'was replaced or unmounted');
     },
   };
 }
 
-async function statFolder(disk: Disk, root: string, url: string): Promise<Stats> {
+async function statRootFolder(disk: Disk, root: string, url: string): Promise<Stats> {
   let stats: Stats;
   try {
     stats = await disk.stat(root);
   } catch (error) {
-    if (hasSystemCode(error, 'ENOENT')) throw missingError(url, 'does not exist', error);
+    if (hasSystemCode(error, 'ENOENT')) throw missingStoreFolderError(url, 'does not exist', error);
     if (hasSystemCode(error, 'ENOTDIR')) throw notAFolderError(url, error);
     throw error;
   }
@@ -83,8 +83,8 @@ async function canSyncFolders(disk: Disk, root: string): Promise<boolean> {
   }
 }
 
-function missingError(url: string, subject: string, cause?: unknown): StorageError {
-  return new StorageError('storage.missing', `The store's folder ${url} ${subject}.`, {
+function missingStoreFolderError(url: string, problem: string, cause?: unknown): StorageError {
+  return new StorageError('storage.missing', `The store's folder ${url} ${problem}.`, {
     advice: 'Check the path, and that the disk is mounted. Use init to create a new store.',
     cause,
   });

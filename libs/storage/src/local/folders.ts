@@ -24,13 +24,18 @@ export interface Folders {
 
 /**
  * @param mode the mode of new folders, before the umask
- * @param durable false if the file system cannot flush folders, in which case flushing is skipped
+ * @param canFlushFolders false if the file system cannot flush folders, in which case flushing is skipped
  */
-export function createFolderManager(disk: Disk, root: string, mode: number, durable: boolean): Folders {
+export function createFolderManager(
+  disk: Disk,
+  root: string,
+  mode: number,
+  canFlushFolders: boolean,
+): Folders {
   const creationByFolder = new Map<string, Promise<void>>();
   const seenFolders = new Set<string>([root]);
   const sync = createFolderSync(async (folder) => {
-    if (durable) await disk.syncFolder(folder);
+    if (canFlushFolders) await disk.syncFolder(folder);
   });
 
   /**
@@ -44,7 +49,7 @@ export function createFolderManager(disk: Disk, root: string, mode: number, dura
     existenceCheck?.catch(() => undefined);
     await ensure(parentFolder);
     // If folders cannot be flushed, an existing folder needs no further work.
-    if (!durable && (await (existenceCheck ?? exists(folder)))) return;
+    if (!canFlushFolders && (await (existenceCheck ?? exists(folder)))) return;
     try {
       await disk.makeFolder(folder, mode);
     } catch (error) {

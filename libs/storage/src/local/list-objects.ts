@@ -1,6 +1,6 @@
 import { type Stats } from 'node:fs';
 import path from 'node:path';
-import { isNameSegment } from '../object-name.ts';
+import { isValidNameSegment } from '../object-name.ts';
 import { type ListOptions, type ObjectInfo } from '../storage.ts';
 import { type FileTree } from './file-tree.ts';
 import { toObjectInfo } from './object-file.ts';
@@ -25,11 +25,15 @@ export async function* listObjects(
   const readFolderEntries = (folder: string): Promise<string[]> =>
     run(() => readEntries(tree, folder, cachedStats));
   const prefetchedFolders = new Map<string, Promise<string[]>>();
-  const readAhead = (names: readonly string[], folder: string): void => {
+  const prefetchSubfolders = (names: readonly string[], folder: string): void => {
     if (tree.disk.isRemote !== true) return;
     for (const name of names) {
       if (prefetchedFolders.size >= foldersAhead) return;
-      if (!name.endsWith('/') || !isNameSegment(name.slice(0, -1)) || prefetchedFolders.has(folder + name))
+      if (
+        !name.endsWith('/') ||
+        !isValidNameSegment(name.slice(0, -1)) ||
+        prefetchedFolders.has(folder + name)
+      )
         continue;
       const pendingRead = readFolderEntries(folder + name);
       // Avoid an unhandled rejection if the listing ends before it reaches this folder.
@@ -41,12 +45,12 @@ export async function* listObjects(
     signal?.throwIfAborted();
     const names = await (prefetchedFolders.get(folder) ?? readFolderEntries(folder));
     prefetchedFolders.delete(folder);
-    readAhead(names, folder);
+    prefetchSubfolders(names, folder);
     return names;
   };
   // Start reading subfolders that are already known, without waiting for the parent's listing.
   const knownFolders = tree.folders.knownIn(path.join(tree.root, prefix.slice(0, -1)));
-  readAhead(
+  prefetchSubfolders(
     knownFolders.map((folder) => `${path.basename(folder)}/`),
     prefix,
   );
@@ -64,7 +68,7 @@ export async function listFolders(tree: FileTree, prefix: string): Promise<strin
   const names = (await readEntries(tree, prefix))
     .filter((entry) => entry.endsWith('/'))
     .map((entry) => entry.slice(0, -1))
-    .filter(isNameSegment);
+    .filter(isValidNameSegment);
   await tree.assertRootUnchanged();
   // Network file systems may return an entry twice while a folder changes.
   return [...new Set(names)].sort();
@@ -143,10 +147,10 @@ export async function* walkNames(
   batchSize: number,
   after = '',
 ): AsyncGenerator<string[]> {
-  const readRemaining = async (folder: string): Promise<string[]> =>
+  const readEntriesAfterCursor = async (folder: string): Promise<string[]> =>
     sortDescendingUnique((await readFolder(folder)).filter((entry) => canSortAfter(after, folder + entry)));
   /** The stack of open folders. Each has its remaining entries in reverse order. */
-  const folderStack = [{ folder: prefix, ahead: await readRemaining(prefix) }];
+  const folderStack = [{ folder: prefix, ahead: await readEntriesAfterCursor(prefix) }];
   let batch: string[] = [];
   for (
     let currentFolder = folderStack.at(-1);
@@ -158,7 +162,7 @@ export async function* walkNames(
       folderStack.pop();
     } else if (entry.endsWith('/')) {
       const folder = currentFolder.folder + entry;
-      folderStack.push({ folder, ahead: await readRemaining(folder) });
+      folderStack.push({ folder, ahead: await readEntriesAfterCursor(folder) });
     } else {
       batch.push(currentFolder.folder + entry);
       if (batch.length === batchSize) {
@@ -184,6 +188,6 @@ function sortDescendingUnique(entries: string[]): string[] {
   entries.sort().reverse();
   return entries.filter(
     (entry, at) =>
-      entry !== entries[at - 1] && isNameSegment(entry.endsWith('/') ? entry.slice(0, -1) : entry),
+      entry !== entries[at - 1] && isValidNameSegment(entry.endsWith('/') ? entry.slice(0, -1) : entry),
   );
 }

@@ -7,7 +7,7 @@ import { translateSystemError, hasSystemCode } from './system-error.ts';
 import { removeStaleTemporaryFiles } from './temporary-file.ts';
 import { createLocalStorage } from './local-storage.ts';
 import { openFileTree, temporaryFolderName } from './file-tree.ts';
-import { assertHardLinks } from './put-object.ts';
+import { assertHardLinksSupported } from './put-object.ts';
 import { isFolderSyncUnsupported } from './folders.ts';
 import { redactUrl } from '../addresses.ts';
 
@@ -57,9 +57,9 @@ export async function openLocal(
   const root = path.normalize(folder);
   let wasCreated = false;
   try {
-    if (create) wasCreated = await makeFolders(disk, root);
+    if (create) wasCreated = await createFolderAndParents(disk, root);
     const tree = await openFileTree(root, disk, url);
-    if (create) await assertHardLinks(tree);
+    if (create) await assertHardLinksSupported(tree);
     const cleanup = removeStaleTemporaryFiles(tree);
     if (disk.isRemote === true) tree.cleanup.add(cleanup);
     else await cleanup;
@@ -72,16 +72,16 @@ export async function openLocal(
 }
 
 /** Creates a folder and its parents durably. Returns false if the folder already existed. */
-async function makeFolders(disk: Disk, folder: string): Promise<boolean> {
+async function createFolderAndParents(disk: Disk, folder: string): Promise<boolean> {
   const parentFolder = path.dirname(folder);
-  let wasCreated = await makeFolder(disk, folder);
-  if (wasCreated === 'nothing-above') {
-    await makeFolders(disk, parentFolder);
-    wasCreated = await makeFolder(disk, folder);
-    if (wasCreated === 'nothing-above') throw cannotCreateError(folder);
+  let outcome = await makeFolder(disk, folder);
+  if (outcome === 'nothing-above') {
+    await createFolderAndParents(disk, parentFolder);
+    outcome = await makeFolder(disk, folder);
+    if (outcome === 'nothing-above') throw cannotCreateError(folder);
   }
   await syncIfPossible(disk, parentFolder);
-  return wasCreated === 'made';
+  return outcome === 'made';
 }
 
 async function makeFolder(disk: Disk, folder: string): Promise<'made' | 'exists' | 'nothing-above'> {

@@ -31,9 +31,9 @@ export async function putObject(
   parts: readonly Uint8Array[],
   { signal }: RequestOptions,
 ): Promise<'created' | 'exists'> {
-  const { outcome, isThere } = await putWithRetry(tree, name, parts, signal);
+  const { outcome, isThere: rootCheck } = await putWithRetry(tree, name, parts, signal);
   // Never acknowledge an object that was written to the mount point of an unmounted disk.
-  await (isThere ?? tree.assertRootUnchanged());
+  await (rootCheck ?? tree.assertRootUnchanged());
   return outcome;
 }
 
@@ -55,21 +55,22 @@ async function putWithRetry(
   if (isRemote) tree.folders.ensure(path.dirname(target)).catch(() => undefined);
   for (let attempt = 1; attempt <= attempts; attempt += 1) {
     const pendingCreation = isRemote ? startCreatingTemporaryFile(tree) : undefined;
-    let isNeeded = false;
+    let needsTemporaryFile = false;
     try {
-      if ((await objectExists(tree, target)) && (await makeDurable(tree, name))) return { outcome: 'exists' };
-      isNeeded = true;
+      if ((await objectExists(tree, target)) && (await tryFlushExistingObject(tree, name)))
+        return { outcome: 'exists' };
+      needsTemporaryFile = true;
     } finally {
-      if (!isNeeded && pendingCreation !== undefined)
+      if (!needsTemporaryFile && pendingCreation !== undefined)
         tree.cleanup.add(pendingCreation.then((temporary) => discardTemporaryFile(tree, temporary)));
     }
 
-    let isThere: Promise<void> | undefined;
+    let rootCheck: Promise<void> | undefined;
     const writeAndPublish = async (temporary: TemporaryFile): Promise<Published> => {
       // Checking the root now is enough: the temporary file exists, and a hard link cannot cross into another
       // mount.
-      isThere = isRemote ? tree.assertRootUnchanged() : undefined;
-      isThere?.catch(() => undefined);
+      rootCheck = isRemote ? tree.assertRootUnchanged() : undefined;
+      rootCheck?.catch(() => undefined);
       await writeFlushAndClose(temporary.file, parts, signal);
       const linkResult = await linkIntoPlace(tree, temporary.path, target);
       const unlinkPromise = unlinkIfExists(tree, temporary.path);
@@ -80,7 +81,7 @@ async function putWithRetry(
     const outcome = await withTemporaryFile(tree, writeAndPublish, pendingCreation);
     if (outcome === 'created') {
       await tree.folders.sync(path.dirname(target));
-      return { outcome: 'created', isThere };
+      return { outcome: 'created', isThere: rootCheck };
     }
     if (outcome === 'folder-gone') await tree.assertRootUnchanged();
   }
@@ -168,7 +169,7 @@ async function isSameFile(tree: FileTree, temporary: string, target: string): Pr
  * Flushes an object that already exists. Its writer may not have flushed the folders yet, and a copy tool may
  * have flushed nothing. Returns false if the object was deleted in the meantime.
  */
-async function makeDurable(tree: FileTree, name: string): Promise<boolean> {
+async function tryFlushExistingObject(tree: FileTree, name: string): Promise<boolean> {
   const folder = path.dirname(path.join(tree.root, name));
   await tree.folders.ensure(folder);
   const file = await openObject(tree, name);
@@ -237,7 +238,7 @@ function dropLeadingBytes(parts: Uint8Array[], count: number): Uint8Array[] {
 }
 
 /** Tests that hard links work, so that no store is created where every put would fail. */
-export async function assertHardLinks(tree: FileTree): Promise<void> {
+export async function assertHardLinksSupported(tree: FileTree): Promise<void> {
   await withTemporaryFile(tree, async ({ path, file }) => {
     await file.close();
     const linkPath = newTemporaryPath(tree);

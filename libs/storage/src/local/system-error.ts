@@ -2,7 +2,7 @@ import { constants } from 'node:os';
 import { operationError, type ErrorDescription } from '../storage-error.ts';
 
 /** Error numbers that Node reports as `Unknown system error -122` and so on. EUCLEAN is specific to Linux. */
-const unnamed: ReadonlyMap<number, string> = new Map([
+const codesByErrno: ReadonlyMap<number, string> = new Map([
   [117, 'EUCLEAN'],
   [constants.errno.ESTALE, 'ESTALE'],
   [constants.errno.EDQUOT, 'EDQUOT'],
@@ -17,7 +17,7 @@ export function systemCode(error: unknown): string | undefined {
   if (typeof code !== 'string') return undefined;
   if (/^E[A-Z0-9]+$/.test(code)) return code;
   const errno = 'errno' in error && typeof error.errno === 'number' ? -error.errno : undefined;
-  return (errno === undefined ? undefined : unnamed.get(errno)) ?? code;
+  return (errno === undefined ? undefined : codesByErrno.get(errno)) ?? code;
 }
 
 export function hasSystemCode(error: unknown, ...codes: readonly string[]): boolean {
@@ -51,7 +51,7 @@ const ioFailure: ErrorDescription = {
   advice: 'Check the kernel log and the health of the disk, then run check on the store.',
 };
 
-const misplaced: ErrorDescription = {
+const wrongFileType: ErrorDescription = {
   code: 'storage.not-an-object',
   problem: 'the path exists but has the wrong file type',
   advice: 'Check that path. Only etcd-kloset should create files inside a store.',
@@ -74,7 +74,7 @@ const busy = {
  * EIO is not retried: after a failed flush, the kernel may report the next one as successful although data
  * was lost.
  */
-const meanings: Readonly<Record<string, ErrorDescription>> = {
+const descriptionsByErrorCode: Readonly<Record<string, ErrorDescription>> = {
   ENOSPC: { ...noSpace, problem: 'no space is left on the disk' },
   EDQUOT: { ...noSpace, problem: 'the quota is used up' },
   EFBIG: {
@@ -106,10 +106,10 @@ const meanings: Readonly<Record<string, ErrorDescription>> = {
     problem: 'the path is longer than the file system allows',
     advice: 'Put the store into a folder with a shorter path.',
   },
-  ELOOP: misplaced,
-  EISDIR: misplaced,
-  ENOTDIR: misplaced,
-  ENXIO: misplaced,
+  ELOOP: wrongFileType,
+  EISDIR: wrongFileType,
+  ENOTDIR: wrongFileType,
+  ENXIO: wrongFileType,
   EXDEV: {
     code: 'storage.io',
     problem: 'a part of the store is on another file system',
@@ -138,8 +138,11 @@ const meanings: Readonly<Record<string, ErrorDescription>> = {
  * @param operation the operation, worded to follow "could not", such as `put kloset.json`
  */
 export function translateSystemError(error: unknown, operation: string, url: string): unknown {
-  const system = systemCode(error);
-  if (system === undefined) return error;
-  const description = meanings[system] ?? { ...ioFailure, problem: `the file system answered ${system}` };
-  return operationError(description, operation, url, { system }, error);
+  const errorCode = systemCode(error);
+  if (errorCode === undefined) return error;
+  const description = descriptionsByErrorCode[errorCode] ?? {
+    ...ioFailure,
+    problem: `the file system answered ${errorCode}`,
+  };
+  return operationError(description, operation, url, { system: errorCode }, error);
 }

@@ -6,10 +6,10 @@ import { type FileTree } from './file-tree.ts';
 import { hasSystemCode } from './system-error.ts';
 
 /** Identifies this machine in a shared folder, because a process id is only meaningful on its own machine. */
-const host = createHash('sha256').update(hostname()).digest('hex').slice(0, 8);
+const hostnameHash = createHash('sha256').update(hostname()).digest('hex').slice(0, 8);
 
 /** Distinguishes this process from an earlier one with the same id, which is common in containers. */
-const run = randomBytes(4).toString('hex');
+const processRunId = randomBytes(4).toString('hex');
 
 const namePattern = /^([0-9a-f]{8})-([0-9]+)-([0-9a-f]{8})-[0-9a-f]{16}$/;
 
@@ -33,7 +33,7 @@ export async function createTemporaryFile(tree: FileTree): Promise<TemporaryFile
 }
 
 export function newTemporaryPath({ temporaryFolder }: Pick<FileTree, 'temporaryFolder'>): string {
-  const name = `${host}-${process.pid}-${run}-${randomBytes(8).toString('hex')}`;
+  const name = `${hostnameHash}-${process.pid}-${processRunId}-${randomBytes(8).toString('hex')}`;
   return path.join(temporaryFolder, name);
 }
 
@@ -82,11 +82,11 @@ export async function withTemporaryFile<T>(
 /** Whether the process that created the file is still running on this machine. */
 function belongsToLiveProcess(fileName: string): boolean {
   const [, ownerHost, ownerPid, ownerRun] = namePattern.exec(fileName) ?? [];
-  if (ownerHost !== host) return false;
-  const id = Number(ownerPid);
-  if (id === process.pid) return ownerRun === run;
+  if (ownerHost !== hostnameHash) return false;
+  const pid = Number(ownerPid);
+  if (pid === process.pid) return ownerRun === processRunId;
   try {
-    process.kill(id, 0);
+    process.kill(pid, 0);
     return true;
   } catch (error) {
     return hasSystemCode(error, 'EPERM');

@@ -28,8 +28,8 @@ export async function readAwsProfile(address: S3Address): Promise<AwsProfile> {
     const ignoreSetting =
       env['AWS_IGNORE_CONFIGURED_ENDPOINT_URLS'] ?? profile['ignore_configured_endpoint_urls'];
     if (address.endpoint !== undefined || ignoreSetting?.toLowerCase() === 'true') return undefined;
-    const variable = env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'];
-    if (variable) return variable;
+    const endpointFromEnvironment = env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'];
+    if (endpointFromEnvironment) return endpointFromEnvironment;
     const section = profile['services'];
     const services = section === undefined ? {} : configFile[`services.${section}`];
     if (services === undefined) {

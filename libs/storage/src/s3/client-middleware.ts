@@ -14,14 +14,14 @@ import { mayBeHeaderRejection, getMessage, getHttpStatus } from './s3-error.ts';
  * Limits the size of responses other than objects, because the SDK buffers them completely before parsing.
  * Object sizes are limited in `readObject`.
  */
-export function limitResponseSize(client: S3Client, mostBytes: number): void {
+export function limitResponseSize(client: S3Client, maxBytes: number): void {
   client.middlewareStack.add(
     (next, { commandName }) =>
       async (args) => {
         const result = await next(args);
         const answer = result.response as { statusCode: number; body?: unknown };
         const isObject = commandName === 'GetObjectCommand' && answer.statusCode < 300;
-        if (!isObject && answer.body instanceof Readable) answer.body = limitBodySize(answer.body, mostBytes);
+        if (!isObject && answer.body instanceof Readable) answer.body = limitBodySize(answer.body, maxBytes);
         return result;
       },
     // The lowest priority sees the response before the SDK parses it.
@@ -32,7 +32,7 @@ export function limitResponseSize(client: S3Client, mostBytes: number): void {
 /** The SDK needs about 250 bytes of memory for each tag that it parses. A page of 1,000 versions has 30,000 tags. */
 const MAX_XML_TAGS = 100_000;
 
-function limitBodySize(body: Readable, mostBytes: number): Readable {
+function limitBodySize(body: Readable, maxBytes: number): Readable {
   let bytes = 0;
   let tags = 0;
   const countingStream = new Transform({
@@ -40,11 +40,11 @@ function limitBodySize(body: Readable, mostBytes: number): Readable {
       bytes += part.length;
       for (let tagOffset = part.indexOf('<'); tagOffset !== -1; tagOffset = part.indexOf('<', tagOffset + 1))
         tags++;
-      if (bytes <= mostBytes && tags <= MAX_XML_TAGS) {
+      if (bytes <= maxBytes && tags <= MAX_XML_TAGS) {
         done(null, part);
         return;
       }
-      const limit = bytes > mostBytes ? `${mostBytes} bytes` : `${MAX_XML_TAGS} XML tags`;
+      const limit = bytes > maxBytes ? `${maxBytes} bytes` : `${MAX_XML_TAGS} XML tags`;
       done(new StorageError('storage.bad-answer', `The server's answer has more than ${limit}.`));
     },
   });
@@ -105,33 +105,35 @@ const ECHOING_COMMANDS: readonly unknown[] = ['PutObjectCommand', 'GetObjectComm
  * @returns a getter for the checksum that the server verifies, which is undefined until known
  */
 export function addMd5Fallback(client: S3Client): () => StorageServer['comparesBy'] {
-  let comparesBy: StorageServer['comparesBy'];
+  let serverChecksumType: StorageServer['comparesBy'];
   const middleware: FinalizeRequestMiddleware<ServiceInputTypes, ServiceOutputTypes> =
     (next, { commandName }) =>
     async (args) => {
       const request = args.request as Message;
       if (!hasChecksumHeader(request)) return next(args);
-      const sendWithMd5 = (): ReturnType<typeof next> => next({ ...args, request: withMd5(request) });
-      if (comparesBy === 'md5') return sendWithMd5();
+      const sendWithMd5 = (): ReturnType<typeof next> =>
+        next({ ...args, request: replaceChecksumHeadersWithMd5(request) });
+      if (serverChecksumType === 'md5') return sendWithMd5();
       try {
         const answer = await next(args);
         if (ECHOING_COMMANDS.includes(commandName)) {
-          comparesBy ??= hasChecksumHeader(answer.response as Message) ? 'sha-256' : 'md5';
+          serverChecksumType ??= hasChecksumHeader(answer.response as Message) ? 'sha-256' : 'md5';
         }
         return answer;
       } catch (error) {
         // A server that accepts SHA-256 for objects may still require MD5 for other requests.
-        const isKnown = comparesBy !== undefined && ECHOING_COMMANDS.includes(commandName);
-        if (isKnown || !mayBeHeaderRejection(error)) throw error;
-        if (/checksum/i.test(getMessage(error))) comparesBy = 'md5';
+        const isChecksumSupportKnown =
+          serverChecksumType !== undefined && ECHOING_COMMANDS.includes(commandName);
+        if (isChecksumSupportKnown || !mayBeHeaderRejection(error)) throw error;
+        if (/checksum/i.test(getMessage(error))) serverChecksumType = 'md5';
       }
       try {
         const answer = await sendWithMd5();
-        comparesBy = 'md5';
+        serverChecksumType = 'md5';
         return answer;
       } catch (error) {
         // "Not found" and "precondition failed" also show that the server understood the request.
-        if ([404, 412].includes(getHttpStatus(error) ?? 0)) comparesBy = 'md5';
+        if ([404, 412].includes(getHttpStatus(error) ?? 0)) serverChecksumType = 'md5';
         throw error;
       }
     };
@@ -140,14 +142,14 @@ export function addMd5Fallback(client: S3Client): () => StorageServer['comparesB
     toMiddleware: 'httpSigningMiddleware',
     name: 'klosetChecksums',
   });
-  return () => comparesBy;
+  return () => serverChecksumType;
 }
 
 function hasChecksumHeader({ headers }: Message): boolean {
   return Object.keys(headers).some((name) => CHECKSUM_HEADER.test(name));
 }
 
-function withMd5(request: Message): Message {
+function replaceChecksumHeadersWithMd5(request: Message): Message {
   const headers = Object.fromEntries(
     Object.entries(request.headers).filter(([name]) => !CHECKSUM_HEADER.test(name)),
   );

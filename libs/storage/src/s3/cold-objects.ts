@@ -58,14 +58,14 @@ async function requestRetrieval(
   abortSignal: AbortSignal,
 ): Promise<'asked' | 'under-way' | 'readable'> {
   const key = s3.address.prefix + name;
-  const sendRestoreRequest = (stays: { Days?: number }): Promise<number | undefined> =>
+  const sendRestoreRequest = (copyLifetime: { Days?: number }): Promise<number | undefined> =>
     s3.client
       .send(
         new RestoreObjectCommand({
           Bucket: s3.address.bucket,
           Key: key,
           VersionId: version,
-          RestoreRequest: { ...stays, GlacierJobParameters: { Tier: TIERS[tier] } },
+          RestoreRequest: { ...copyLifetime, GlacierJobParameters: { Tier: TIERS[tier] } },
         }),
         { abortSignal },
       )
@@ -73,9 +73,9 @@ async function requestRetrieval(
   try {
     return toThawOutcome(await sendRestoreRequest({ Days: days }));
   } catch (error) {
-    const knownError = await interpretThawError(s3, key, version, error, abortSignal);
-    if (knownError === 'stays-for-good') return toThawOutcome(await sendRestoreRequest({}));
-    if (knownError !== undefined) return knownError;
+    const interpretedOutcome = await interpretThawError(s3, key, version, error, abortSignal);
+    if (interpretedOutcome === 'stays-for-good') return toThawOutcome(await sendRestoreRequest({}));
+    if (interpretedOutcome !== undefined) return interpretedOutcome;
     throw toTierError(name, tier, error) ?? error;
   }
 }

@@ -29,7 +29,7 @@ export function createCredentialProvider(
     profile: address.profile,
     clientConfig: { requestHandler },
   };
-  return readTrimmedEnvironmentCredentials(address) ?? createRoleCredentialProvider(init);
+  return readTrimmedEnvironmentCredentials(address) ?? createDefaultChainWithRetry(init);
 }
 
 /**
@@ -74,18 +74,22 @@ class RoleUnanswered extends Error {
  * metadata service and treats a late response as "no credentials". So this asks the service once more, and
  * reports a temporary failure as retryable.
  */
-function createRoleCredentialProvider(init: DefaultProviderInit): AwsCredentialIdentityProvider {
+function createDefaultChainWithRetry(init: DefaultProviderInit): AwsCredentialIdentityProvider {
   const chain = defaultProvider(init);
   return async (options) => {
     try {
       return await chain(options);
     } catch (error) {
-      const service = reachedRoleService(error) ? await findRoleService(init) : undefined;
-      if (service === undefined) throw error;
+      const metadataProvider = didChainReachMetadataService(error)
+        ? await findMetadataCredentialProvider(init)
+        : undefined;
+      if (metadataProvider === undefined) throw error;
       try {
-        return await service();
-      } catch (refusal) {
-        throw isTemporaryFailure(refusal) ? new RoleUnanswered('no credentials', { cause: refusal }) : error;
+        return await metadataProvider();
+      } catch (metadataError) {
+        throw isTemporaryFailure(metadataError)
+          ? new RoleUnanswered('no credentials', { cause: metadataError })
+          : error;
       }
     }
   };
@@ -95,12 +99,12 @@ function createRoleCredentialProvider(init: DefaultProviderInit): AwsCredentialI
  * Whether the chain reached the metadata service. That comes last, and an expired SSO profile ends the chain
  * earlier.
  */
-function reachedRoleService(error: unknown): boolean {
+function didChainReachMetadataService(error: unknown): boolean {
   return /from any providers|container metadata/.test(getMessage(error));
 }
 
 /** Returns a provider for the container or instance metadata service, or undefined if there is none. */
-async function findRoleService(
+async function findMetadataCredentialProvider(
   init: DefaultProviderInit,
 ): Promise<AwsCredentialIdentityProvider | undefined> {
   const { env } = process;
@@ -132,9 +136,10 @@ async function isMetadataServiceListening(): Promise<boolean> {
 }
 
 /** Whether a failure is temporary. Other 4xx statuses mean that there is no role or that access is denied. */
-function isTemporaryFailure(refusal: unknown): boolean {
+function isTemporaryFailure(metadataError: unknown): boolean {
   const status =
-    (refusal as { statusCode?: number }).statusCode ?? /status: (\d+)/.exec(getMessage(refusal))?.[1];
+    (metadataError as { statusCode?: number }).statusCode ??
+    /status: (\d+)/.exec(getMessage(metadataError))?.[1];
   if (status !== undefined) return Number(status) >= 500 || Number(status) === 429;
-  return /timeout|unable to connect|ECONN|EHOST|ENET/i.test(getMessage(refusal));
+  return /timeout|unable to connect|ECONN|EHOST|ENET/i.test(getMessage(metadataError));
 }

@@ -22,9 +22,9 @@ export async function resolveS3Access(url: string): Promise<S3Access> {
     const endpoint = address.endpoint ?? profile.endpoint;
     const region = await s3.client.config.region();
     // For another server, us-east-1 is only a guess, which the server may correct.
-    const isGuess = endpoint !== undefined && region === 'us-east-1';
+    const isRegionGuessed = endpoint !== undefined && region === 'us-east-1';
     const parameters = {
-      region: isGuess ? undefined : region,
+      region: isRegionGuessed ? undefined : region,
       endpoint,
       'path-style': profile.isPathStyle ? 'true' : undefined,
       'ca-file': findCaFile(address, profile)?.file,

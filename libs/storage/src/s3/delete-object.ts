@@ -15,7 +15,7 @@ import { getMessage, getHttpStatus } from './s3-error.ts';
  * @throws StorageError `storage.locked`, with the time at which the lock expires; `storage.denied` if the
  * object could only be hidden
  */
-export async function deleteObject(
+export async function deleteObjectAndAllVersions(
   s3: S3Connection,
   traits: ServerTraits,
   name: string,
@@ -24,18 +24,19 @@ export async function deleteObject(
   const key = s3.address.prefix + name;
   await s3.request(`delete ${name}`, signal, 0, async (abortSignal) => {
     if (traits.keepsVersions === false) {
-      const marker = await deleteWithoutVersion(s3, key, abortSignal);
-      if (marker === undefined) return;
+      const deleteMarkerVersion = await deleteWithoutVersion(s3, key, abortSignal);
+      if (deleteMarkerVersion === undefined) return;
       // Versioning was enabled in the meantime.
       traits.keepsVersions = true;
-      await deleteVersion(s3, key, marker, abortSignal);
+      await deleteVersion(s3, key, deleteMarkerVersion, abortSignal);
     }
     const versions = await tryListVersions(s3, key, abortSignal);
     if (versions === undefined) return deleteWithoutListingVersions(s3, key, abortSignal);
     // Delete the oldest first, so that an interrupted delete leaves the current version in place.
     for (const { version } of versions.reverse()) await deleteVersion(s3, key, version, abortSignal);
-    const isOne = versions.length === 1 && versions[0]!.version === 'null' && !versions[0]!.isMarker;
-    if (isOne) traits.keepsVersions ??= false;
+    const isSingleUnversionedObject =
+      versions.length === 1 && versions[0]!.version === 'null' && !versions[0]!.isMarker;
+    if (isSingleUnversionedObject) traits.keepsVersions ??= false;
   });
 }
 
@@ -45,11 +46,11 @@ async function deleteWithoutVersion(
   key: string,
   abortSignal: AbortSignal,
 ): Promise<string | undefined> {
-  const { DeleteMarker: isHidden, VersionId: version } = await s3.client.send(
+  const { DeleteMarker: createdDeleteMarker, VersionId: version } = await s3.client.send(
     new DeleteObjectCommand({ Bucket: s3.address.bucket, Key: key }),
     { abortSignal },
   );
-  return isHidden === true ? version : undefined;
+  return createdDeleteMarker === true ? version : undefined;
 }
 
 /** Returns undefined if the server has no versioning or the credentials may not list versions. */
@@ -103,14 +104,15 @@ async function deleteWithoutListingVersions(
       : lockedError(key, `the bucket ${s3.address.bucket}`, lock);
   }
   // Versioning may have been enabled since the check.
-  const marker = await deleteWithoutVersion(s3, key, abortSignal);
-  if (marker !== undefined) throw cannotListVersionsError(s3, key, 'was hidden, but not removed');
+  const deleteMarkerVersion = await deleteWithoutVersion(s3, key, abortSignal);
+  if (deleteMarkerVersion !== undefined)
+    throw cannotListVersionsError(s3, key, 'was hidden, but not removed');
 }
 
-function cannotListVersionsError({ address }: S3Connection, key: string, subject: string): StorageError {
+function cannotListVersionsError({ address }: S3Connection, key: string, outcomeText: string): StorageError {
   return new StorageError(
     'storage.denied',
-    `${key} in the bucket ${address.bucket} ${subject}: the bucket keeps versions, and these credentials may not list them.`,
+    `${key} in the bucket ${address.bucket} ${outcomeText}: the bucket keeps versions, and these credentials may not list them.`,
     { advice: 'Deleting needs s3:ListBucketVersions, s3:DeleteObject and s3:DeleteObjectVersion.' },
   );
 }

@@ -11,10 +11,10 @@ export async function addS3Endpoint(url: string): Promise<string> {
   if (server?.pathname !== '/') return url;
   // An endpoint in the address makes path-style requests the default. Add `path-style=false` if that would change the
   // current addressing style.
-  const keepsStyle = isPathStyle || /[?&]path-style=/.test(address.url);
+  const isAddressingStyleUnaffected = isPathStyle || /[?&]path-style=/.test(address.url);
   const query = buildCanonicalAddress('', {
     endpoint: server.origin,
-    'path-style': keepsStyle ? undefined : 'false',
+    'path-style': isAddressingStyleUnaffected ? undefined : 'false',
   });
   return address.url + (address.url.includes('?') ? query.replace('?', '&') : query);
 }

@@ -4,7 +4,7 @@ import {
   S3Client,
 } from '@aws-sdk/client-s3';
 import { describeWith, MinioServer, requireMinio } from '@etcd-kloset/testing';
-import { selectRules } from './lifecycle-rules.ts';
+import { selectRulesForStorePrefix } from './lifecycle-rules.ts';
 import { sendS3Error, startHostileServer } from './testing/hostile-server.ts';
 import { openWithCredentials } from './testing/open-with-credentials.ts';
 
@@ -12,7 +12,7 @@ const EXPIRES = { Status: 'Enabled', Expiration: { Days: 90 } } as const;
 
 describe('a lifecycle rule', () => {
   const idsFor = (place: string, Rules: BucketLifecycleConfiguration['Rules']): string[] =>
-    selectRules(place, { Rules })!.map(({ id, prefix }) => `${id} ${prefix}`);
+    selectRulesForStorePrefix(place, { Rules })!.map(({ id, prefix }) => `${id} ${prefix}`);
 
   it('is included if its filter can match objects of the store', () => {
     const rules = [
@@ -41,7 +41,7 @@ describe('a lifecycle rule', () => {
   });
 
   it('is reported as unknown if the server uses another format', () => {
-    expect(selectRules('', { Rules: [{ ...EXPIRES, Status: undefined }] })).toBeUndefined();
+    expect(selectRulesForStorePrefix('', { Rules: [{ ...EXPIRES, Status: undefined }] })).toBeUndefined();
   });
 
   it('moves small objects only if the rule or the bucket allows that', () => {
@@ -52,11 +52,15 @@ describe('a lifecycle rule', () => {
     };
     const sized = { ...move, Filter: { And: { ObjectSizeGreaterThan: 9, ObjectSizeLessThan: 100 } } };
     const TransitionDefaultMinimumObjectSize = 'all_storage_classes_128K';
-    expect(selectRules('', { Rules: [move, sized], TransitionDefaultMinimumObjectSize })).toEqual([
+    expect(
+      selectRulesForStorePrefix('', { Rules: [move, sized], TransitionDefaultMinimumObjectSize }),
+    ).toEqual([
       expect.objectContaining({ does: 'move', storageClass: 'GLACIER', afterDays: 5, minBytes: 131_072 }),
       expect.objectContaining({ minBytes: 10, maxBytes: 99 }),
     ]);
-    expect(selectRules('', { Rules: [move] })).toEqual([expect.objectContaining({ minBytes: 0 })]);
+    expect(selectRulesForStorePrefix('', { Rules: [move] })).toEqual([
+      expect.objectContaining({ minBytes: 0 }),
+    ]);
   });
 });
 

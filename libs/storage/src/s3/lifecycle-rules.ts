@@ -21,13 +21,13 @@ const MAX_PAGES = 100;
 /**
  * Statuses that mean that the settings cannot be read: access is denied, or the server does not support them.
  */
-const UNKNOWN = [400, 403, 405, 501];
+const UNREADABLE_STATUSES = [400, 403, 405, 501];
 
 /**
  * Needs `s3:GetLifecycleConfiguration`, and `s3:GetIntelligentTieringConfiguration` if a rule moves objects
  * to INTELLIGENT_TIERING.
  */
-export function lifecycleRules(s3: S3Connection): Lifecycle {
+export function createLifecycleRuleReader(s3: S3Connection): Lifecycle {
   return {
     rules: ({ signal } = {}) =>
       s3.request('read the lifecycle rules of the bucket', signal, 0, async (abortSignal) => {
@@ -36,14 +36,16 @@ export function lifecycleRules(s3: S3Connection): Lifecycle {
             new GetBucketLifecycleConfigurationCommand({ Bucket: s3.address.bucket }),
             { abortSignal },
           );
-          const rules = selectRules(s3.address.prefix, lifecycle);
+          const rules = selectRulesForStorePrefix(s3.address.prefix, lifecycle);
           if (!rules?.some(({ storageClass }) => storageClass === INTELLIGENT_TIERING)) return rules;
-          const archives = await readArchiveConfigurations(s3, abortSignal);
-          return rules.flatMap((rule) => withArchiveTransitions(rule, s3.address.prefix, archives));
+          const archiveConfigurations = await readArchiveConfigurations(s3, abortSignal);
+          return rules.flatMap((rule) =>
+            withArchiveTransitions(rule, s3.address.prefix, archiveConfigurations),
+          );
         } catch (error) {
           if ((error as Error).name === 'NoSuchBucket') throw error;
           if (getHttpStatus(error) === 404) return [];
-          if (UNKNOWN.includes(getHttpStatus(error) ?? 0)) return undefined;
+          if (UNREADABLE_STATUSES.includes(getHttpStatus(error) ?? 0)) return undefined;
           throw error;
         }
       }),
@@ -53,23 +55,23 @@ export function lifecycleRules(s3: S3Connection): Lifecycle {
 /**
  * Selects and converts the bucket's rules that apply to this storage.
  *
- * @param place the storage's prefix in the bucket
+ * @param storePrefix the storage's prefix in the bucket
  * @returns undefined if the rules are in another provider's format, such as Google's
  */
-export function selectRules(
-  place: string,
+export function selectRulesForStorePrefix(
+  storePrefix: string,
   {
     Rules: rules = [],
-    TransitionDefaultMinimumObjectSize: movedFrom,
+    TransitionDefaultMinimumObjectSize: minimumSizeSetting,
   }: Pick<GetBucketLifecycleConfigurationCommandOutput, 'Rules' | 'TransitionDefaultMinimumObjectSize'>,
 ): LifecycleRule[] | undefined {
   if (rules.some(({ Status: status }) => !['Enabled', 'Disabled'].includes(String(status)))) return undefined;
   return rules.flatMap((rule) => {
-    const scope = rule.Status === 'Enabled' ? getRuleScope(rule, place) : undefined;
+    const scope = rule.Status === 'Enabled' ? getRuleScope(rule, storePrefix) : undefined;
     if (scope === undefined) return [];
     const { hasSizes, ...filter } = scope;
     const minBytes =
-      hasSizes || movedFrom !== 'all_storage_classes_128K'
+      hasSizes || minimumSizeSetting !== 'all_storage_classes_128K'
         ? filter.minBytes
         : Math.max(filter.minBytes, MIN_TRANSITION_BYTES);
     const { Days: days, Date: date } = rule.Expiration ?? {};
@@ -114,7 +116,7 @@ async function readArchiveConfigurations(
     }
     return tieringConfigurations;
   } catch (error) {
-    if (UNKNOWN.includes(getHttpStatus(error) ?? 0)) return undefined;
+    if (UNREADABLE_STATUSES.includes(getHttpStatus(error) ?? 0)) return undefined;
     throw error;
   }
 }
@@ -125,15 +127,15 @@ async function readArchiveConfigurations(
  */
 function withArchiveTransitions(
   rule: LifecycleRule,
-  place: string,
-  archives: readonly IntelligentTieringConfiguration[] | undefined,
+  storePrefix: string,
+  archiveConfigurations: readonly IntelligentTieringConfiguration[] | undefined,
 ): LifecycleRule[] {
   if (rule.storageClass !== INTELLIGENT_TIERING) return [rule];
-  if (archives === undefined) return [{ ...rule, mayFreeze: true }];
-  const archiveRules = archives.flatMap(
+  if (archiveConfigurations === undefined) return [{ ...rule, mayFreeze: true }];
+  const archiveRules = archiveConfigurations.flatMap(
     ({ Id: id, Filter: filter, Status: status, Tierings: tierings = [] }) => {
       const scope =
-        status === 'Enabled' ? getRuleScope({ ID: id, Filter: filter } as S3Rule, place) : undefined;
+        status === 'Enabled' ? getRuleScope({ ID: id, Filter: filter } as S3Rule, storePrefix) : undefined;
       const [firstTiering] = [...tierings].sort((a, b) => a.Days! - b.Days!);
       if (scope === undefined || firstTiering === undefined) return [];
       const [shorterPrefix, prefix] = [rule.prefix, scope.prefix].sort((a, b) => a.length - b.length) as [
@@ -164,19 +166,19 @@ type RuleScope = Pick<LifecycleRule, 'id' | 'prefix' | 'minBytes' | 'maxBytes'> 
  * Returns the objects that a rule applies to, or undefined if its prefix or tags exclude the whole store.
  * Store objects have no tags.
  */
-function getRuleScope(rule: S3Rule, place: string): RuleScope | undefined {
+function getRuleScope(rule: S3Rule, storePrefix: string): RuleScope | undefined {
   const { ID: id, Filter: filter } = rule;
   // Older rules, and those of other servers, have the prefix outside the filter.
   const { Prefix: legacyPrefix } = rule as { readonly Prefix?: string };
   const { And: andFilter } = filter ?? {};
   if (filter?.Tag !== undefined || (andFilter?.Tags?.length ?? 0) > 0) return undefined;
   const prefix = andFilter?.Prefix ?? filter?.Prefix ?? legacyPrefix ?? '';
-  if (!prefix.startsWith(place) && !place.startsWith(prefix)) return undefined;
+  if (!prefix.startsWith(storePrefix) && !storePrefix.startsWith(prefix)) return undefined;
   const sizeGreaterThan = andFilter?.ObjectSizeGreaterThan ?? filter?.ObjectSizeGreaterThan;
   const sizeLessThan = andFilter?.ObjectSizeLessThan ?? filter?.ObjectSizeLessThan;
   return {
     id: id ?? '',
-    prefix: prefix.slice(place.length),
+    prefix: prefix.slice(storePrefix.length),
     minBytes: sizeGreaterThan === undefined ? 0 : sizeGreaterThan + 1,
     maxBytes: sizeLessThan === undefined ? Infinity : sizeLessThan - 1,
     hasSizes: sizeGreaterThan !== undefined || sizeLessThan !== undefined,

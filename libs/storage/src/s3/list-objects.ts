@@ -1,5 +1,5 @@
 import { ListObjectsV2Command, type ListObjectsV2CommandOutput } from '@aws-sdk/client-s3';
-import { isNameSegment } from '../object-name.ts';
+import { isValidNameSegment } from '../object-name.ts';
 import { type ListOptions, type ObjectInfo } from '../storage.ts';
 import { StorageError } from '../storage-error.ts';
 import { type S3Connection } from './s3-connection.ts';
@@ -27,7 +27,7 @@ export async function* listObjects(
       lastName = name;
       // Some servers ignore `StartAfter`.
       if (after !== undefined && name <= after) continue;
-      if (name.split('/').every(isNameSegment)) {
+      if (name.split('/').every(isValidNameSegment)) {
         // Some servers list milliseconds, but `stat` can report only whole seconds.
         modifiedAt.setUTCMilliseconds(0);
         yield { name, size, modified: modifiedAt, storageClass: normalizeStorageClass(StorageClass) };
@@ -44,15 +44,15 @@ export async function listFolders(
 ): Promise<string[]> {
   const folders: string[] = [];
   let lastName: string | undefined;
-  const start = s3.address.prefix + prefix;
+  const fullPrefix = s3.address.prefix + prefix;
   for await (const page of listObjectPages(s3, prefix, { delimiter: '/' }, signal)) {
     for (const { Prefix: folder } of page.CommonPrefixes ?? []) {
-      if (folder?.startsWith(start) !== true)
+      if (folder?.startsWith(fullPrefix) !== true)
         throw badListingError(prefix, 'contains names outside the prefix');
       if (lastName !== undefined && folder <= lastName) throw badListingError(prefix, 'is not sorted');
       lastName = folder;
-      const name = folder.slice(start.length, -1);
-      if (isNameSegment(name) && folders.push(name) > MAX_FOLDERS)
+      const name = folder.slice(fullPrefix.length, -1);
+      if (isValidNameSegment(name) && folders.push(name) > MAX_FOLDERS)
         throw badListingError(prefix, 'does not end');
     }
   }

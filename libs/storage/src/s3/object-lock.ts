@@ -35,7 +35,11 @@ export function createObjectLock(s3: S3Connection): ObjectLock {
 }
 
 /** A bucket without Object Lock only causes a generic client error, so check the bucket's configuration. */
-async function lacksObjectLock(s3: S3Connection, error: unknown, abortSignal: AbortSignal): Promise<boolean> {
+async function failedForMissingObjectLock(
+  s3: S3Connection,
+  error: unknown,
+  abortSignal: AbortSignal,
+): Promise<boolean> {
   const status = getHttpStatus(error) ?? 0;
   return status >= 400 && status < 500 && (await readLockConfiguration(s3, abortSignal)).enabled === false;
 }
@@ -90,7 +94,7 @@ async function extendVersionLock(
     if (!isLongEnough && !isHeld)
       await putRetention(s3, key, version, chooseLockMode(s3, lock), until, abortSignal);
   } catch (error) {
-    throw (await lacksObjectLock(s3, error, abortSignal)) ? noObjectLockError(s3, error) : error;
+    throw (await failedForMissingObjectLock(s3, error, abortSignal)) ? noObjectLockError(s3, error) : error;
   }
 }
 
@@ -146,7 +150,7 @@ export async function readVersionLock(
   const answer = await headObject(s3, key, version, abortSignal);
   const legalHold = holdToLockState('legal-hold', answer?.ObjectLockLegalHoldStatus);
   if (legalHold !== undefined) return legalHold;
-  const lock = answer && (await resolveRetention(s3, key, answer, version, abortSignal));
+  const lock = answer && (await readRetentionFromHeadOrServer(s3, key, answer, version, abortSignal));
   // An expired retention is not a lock.
   return lock?.until !== undefined && lock.until.getTime() <= s3.clock.now() ? undefined : lock;
 }
@@ -159,10 +163,10 @@ async function readRetention(
   abortSignal: AbortSignal,
 ): Promise<LockState | undefined> {
   const answer = await headObject(s3, key, version, abortSignal);
-  return answer && resolveRetention(s3, key, answer, version, abortSignal);
+  return answer && readRetentionFromHeadOrServer(s3, key, answer, version, abortSignal);
 }
 
-async function resolveRetention(
+async function readRetentionFromHeadOrServer(
   s3: S3Connection,
   key: string,
   answer: HeadObjectCommandOutput,

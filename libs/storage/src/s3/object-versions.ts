@@ -1,5 +1,5 @@
 import { ListObjectVersionsCommand, type ListObjectVersionsCommandOutput } from '@aws-sdk/client-s3';
-import { assertObjectName, assertPrefix, isNameSegment } from '../object-name.ts';
+import { assertObjectName, assertPrefix, isValidNameSegment } from '../object-name.ts';
 import { type DeletedListOptions, type ObjectInfo, type ObjectVersions } from '../storage.ts';
 import { isStorageError, StorageError } from '../storage-error.ts';
 import { getObject } from './objects.ts';
@@ -84,8 +84,8 @@ export async function listVersions(
       ...(page.Versions ?? []).map((each) => ({ ...each, isMarker: false })),
       ...(page.DeleteMarkers ?? []).map((each) => ({ ...each, Size: 0, isMarker: true })),
     ];
-    const isNameless = entries.length > 0 && entries.every(({ VersionId }) => VersionId === undefined);
-    if (isNameless) throw new MissingVersionIds();
+    const lacksVersionIds = entries.length > 0 && entries.every(({ VersionId }) => VersionId === undefined);
+    if (lacksVersionIds) throw new MissingVersionIds();
     for (const { Key, VersionId, Size, LastModified, IsLatest, isMarker } of entries) {
       if (Key !== key) continue;
       if (VersionId === undefined || Size === undefined || LastModified === undefined)
@@ -99,13 +99,13 @@ export async function listVersions(
       });
     }
     // Stop when the listing reaches longer keys with the same prefix.
-    const isLast = page.IsTruncated !== true || (page.NextKeyMarker ?? '') > key;
-    if (isLast) return sortNewestFirst(versions);
+    const isLastPage = page.IsTruncated !== true || (page.NextKeyMarker ?? '') > key;
+    if (isLastPage) return sortNewestFirst(versions);
     if (page.NextKeyMarker === undefined || versions.length > MAX_VERSIONS)
       throw badListingError(`of ${key}`, 'does not end');
-    const isSame =
+    const isMarkerRepeated =
       page.NextKeyMarker === marker.KeyMarker && page.NextVersionIdMarker === marker.VersionIdMarker;
-    if (isSame) throw badListingError(`of ${key}`, 'repeats its continuation marker');
+    if (isMarkerRepeated) throw badListingError(`of ${key}`, 'repeats its continuation marker');
     marker = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
   }
 }
@@ -168,23 +168,24 @@ async function listDeletedObjects(
   prefix: string,
   options: DeletedListOptions,
 ): Promise<ObjectInfo[]> {
-  const start = s3.address.prefix + prefix;
+  const fullPrefix = s3.address.prefix + prefix;
   const deletedNames = new Set<string>();
   const newestVersions = new Map<string, ObjectInfo>();
   let seenCount = 0;
-  for await (const page of listVersionPages(s3, start, options)) {
-    const pageCount = (page.Versions?.length ?? 0) + (page.DeleteMarkers?.length ?? 0);
-    seenCount += pageCount;
-    if (seenCount > MAX_LISTED || (pageCount === 0 && page.IsTruncated === true))
+  for await (const page of listVersionPages(s3, fullPrefix, options)) {
+    const entriesInPage = (page.Versions?.length ?? 0) + (page.DeleteMarkers?.length ?? 0);
+    seenCount += entriesInPage;
+    if (seenCount > MAX_LISTED || (entriesInPage === 0 && page.IsTruncated === true))
       throw badListingError(`below ${JSON.stringify(prefix)}`, 'does not end');
     for (const { Key, IsLatest } of page.DeleteMarkers ?? []) {
-      if (IsLatest === true && Key?.startsWith(start) === true) deletedNames.add(Key);
+      if (IsLatest === true && Key?.startsWith(fullPrefix) === true) deletedNames.add(Key);
     }
     for (const { Key, IsLatest, Size: size, LastModified: modifiedAt } of page.Versions ?? []) {
-      if (IsLatest === true || Key?.startsWith(start) !== true) continue;
+      if (IsLatest === true || Key?.startsWith(fullPrefix) !== true) continue;
       if (size === undefined || modifiedAt === undefined || newestVersions.has(Key)) continue;
       const name = Key.slice(s3.address.prefix.length);
-      if (name.split('/').every(isNameSegment)) newestVersions.set(Key, { name, size, modified: modifiedAt });
+      if (name.split('/').every(isValidNameSegment))
+        newestVersions.set(Key, { name, size, modified: modifiedAt });
     }
   }
   return [...newestVersions]
@@ -195,7 +196,7 @@ async function listDeletedObjects(
 
 async function* listVersionPages(
   s3: S3Connection,
-  start: string,
+  fullPrefix: string,
   { signal, after, failIfDenied = false }: DeletedListOptions,
 ): AsyncGenerator<ListObjectVersionsCommandOutput> {
   let marker: { KeyMarker?: string | undefined; VersionIdMarker?: string | undefined } = {
@@ -204,9 +205,13 @@ async function* listVersionPages(
   for (;;) {
     const pageMarker = marker;
     const page = await s3.request('list deleted objects', signal, 0, async (abortSignal) => {
-      const ask = new ListObjectVersionsCommand({ Bucket: s3.address.bucket, Prefix: start, ...pageMarker });
+      const listCommand = new ListObjectVersionsCommand({
+        Bucket: s3.address.bucket,
+        Prefix: fullPrefix,
+        ...pageMarker,
+      });
       try {
-        return await s3.client.send(ask, { abortSignal });
+        return await s3.client.send(listCommand, { abortSignal });
       } catch (error) {
         const status = getHttpStatus(error) ?? 0;
         if (status === 403 ? !failIfDenied : UNVERSIONED.includes(status)) return NO_VERSIONS;
@@ -216,13 +221,13 @@ async function* listVersionPages(
     yield page;
     if (page.IsTruncated !== true) return;
     marker = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
-    const advances =
+    const hasMarkerAdvanced =
       marker.KeyMarker !== undefined &&
       (marker.KeyMarker > (pageMarker.KeyMarker ?? '') ||
         marker.VersionIdMarker !== pageMarker.VersionIdMarker);
-    if (!advances)
+    if (!hasMarkerAdvanced)
       throw badListingError(
-        `below ${JSON.stringify(start)}`,
+        `below ${JSON.stringify(fullPrefix)}`,
         'has a missing or repeated continuation marker',
       );
   }

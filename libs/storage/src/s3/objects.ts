@@ -100,9 +100,9 @@ export async function headObject(
         abortSignal,
       });
       (body as { destroy?: () => void } | undefined)?.destroy?.();
-    } catch (refusal) {
-      if (needsCustomerKey(refusal)) return headFromListing(s3, key, version, abortSignal);
-      throw refusal;
+    } catch (getRequestError) {
+      if (needsCustomerKey(getRequestError)) return readMetadataFromListing(s3, key, version, abortSignal);
+      throw getRequestError;
     }
     throw error;
   }
@@ -120,7 +120,7 @@ function needsCustomerKey(error: unknown): boolean {
  * Gets an object's metadata from a listing. A version is assumed to exist, because its id came from a
  * listing.
  */
-async function headFromListing(
+async function readMetadataFromListing(
   s3: S3Connection,
   key: string,
   version: string | undefined,

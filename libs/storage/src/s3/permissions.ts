@@ -14,7 +14,7 @@ const ACTIONS: Readonly<Record<string, string>> = {
 const permissionsByError = new WeakMap<Error, string>();
 
 /** Remembers which permissions each failed request needed, because a server's "Access Denied" does not say. */
-export function trackPermissions(client: S3Client): void {
+export function recordPermissionsOfFailedRequests(client: S3Client): void {
   client.middlewareStack.add(
     (next, { commandName = '' }) =>
       async (args) => {

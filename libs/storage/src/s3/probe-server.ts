@@ -13,11 +13,11 @@ const MAX_CLOCK_DIFFERENCE_MS = 5 * 60_000;
  * Tests that a server does everything that a store needs. The credentials need not be allowed to delete, and the test
  * objects then remain.
  *
- * @param probe an empty, hidden prefix whose listings have several pages
+ * @param probeStorage an empty, hidden prefix whose listings have several pages
  * @param url the store's address, for messages
  * @throws StorageError `storage.unsupported`, or the error of a request
  */
-export async function probeServer(probe: Storage, url: string): Promise<void> {
+export async function verifyServerCompatibility(probeStorage: Storage, url: string): Promise<void> {
   async function expectResult(ability: string, request: Promise<unknown>, expected: unknown): Promise<void> {
     const result = await request.catch((error: unknown) => {
       if (!isStorageError(error) || error.code !== 'storage.bad-answer') throw error;
@@ -31,31 +31,32 @@ export async function probeServer(probe: Storage, url: string): Promise<void> {
   }
   async function listNames(after?: string): Promise<string[]> {
     const names: string[] = [];
-    for await (const { name } of probe.list('', { after })) names.push(name);
+    for await (const { name } of probeStorage.list('', { after })) names.push(name);
     return names;
   }
-  const hasCurrentTime = async (): Promise<boolean> =>
-    Math.abs(+((await probe.stat('c'))?.modified ?? 0) - +(await probe.now())) < MAX_CLOCK_DIFFERENCE_MS;
+  const isModifiedTimeAccurate = async (): Promise<boolean> =>
+    Math.abs(+((await probeStorage.stat('c'))?.modified ?? 0) - +(await probeStorage.now())) <
+    MAX_CLOCK_DIFFERENCE_MS;
 
   const writtenNames: string[] = [];
   try {
     // The reverse order reveals a server that sorts by time.
     for (const name of NAMES.toReversed()) {
-      await expectResult('create new objects', probe.put(name, CONTENTS), 'created');
+      await expectResult('create new objects', probeStorage.put(name, CONTENTS), 'created');
       writtenNames.push(name);
     }
-    await expectResult('keep an existing object', probe.put('c', Buffer.from('other')), 'exists');
-    await expectResult('return what was stored', probe.get('c'), CONTENTS);
+    await expectResult('keep an existing object', probeStorage.put('c', Buffer.from('other')), 'exists');
+    await expectResult('return what was stored', probeStorage.get('c'), CONTENTS);
     await expectResult(
       'support ranged reads',
-      probe.get('c', { offset: 2, length: 4 }),
+      probeStorage.get('c', { offset: 2, length: 4 }),
       CONTENTS.subarray(2, 6),
     );
-    await expectResult('report when an object was written', hasCurrentTime(), true);
+    await expectResult('report when an object was written', isModifiedTimeAccurate(), true);
     await expectResult('list new objects completely and in order', listNames(), NAMES);
     await expectResult('continue a listing after a name', listNames('b/a'), NAMES.slice(2));
-    await expectResult('list folders', probe.folders(''), ['a', 'b']);
+    await expectResult('list folders', probeStorage.folders(''), ['a', 'b']);
   } finally {
-    await Promise.allSettled(writtenNames.map((name) => probe.delete(name)));
+    await Promise.allSettled(writtenNames.map((name) => probeStorage.delete(name)));
   }
 }

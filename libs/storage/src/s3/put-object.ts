@@ -47,8 +47,10 @@ export async function putObject(
     ...buildPutOptions(s3, name),
   };
   const putIfAbsent = (signal: AbortSignal | undefined): Promise<'created' | 'exists' | 'not-heeded'> =>
-    s3.request(`put ${name}`, signal, body.length, (abortSignal) => putOnce(s3, traits, input, abortSignal));
-  let isRefused = false;
+    s3.request(`put ${name}`, signal, body.length, (abortSignal) =>
+      sendConditionalPut(s3, traits, input, abortSignal),
+    );
+  let wasConditionRejected = false;
   if (traits.putsIfAbsent !== false) {
     const outcome = await putIfAbsent(signal);
     if (outcome === 'exists') traits.putsIfAbsent = true;
@@ -66,19 +68,19 @@ export async function putObject(
     if (outcome === 'created') return outcome;
     // Do not trust "exists" yet: some servers also fail the condition on a delete marker, and the object
     // would be silently lost. The HEAD request below decides.
-    if (outcome === 'not-heeded') isRefused = true;
+    if (outcome === 'not-heeded') wasConditionRejected = true;
   }
   return s3.request(`put ${name}`, signal, body.length, async (abortSignal) => {
     if ((await headObject(s3, s3.address.prefix + name, undefined, abortSignal)) !== undefined)
       return 'exists';
     await s3.client.send(new PutObjectCommand(input), { abortSignal });
     // The same put succeeded without the condition, so the server does not support it.
-    if (isRefused) traits.putsIfAbsent = false;
+    if (wasConditionRejected) traits.putsIfAbsent = false;
     return 'created';
   });
 }
 
-async function putOnce(
+async function sendConditionalPut(
   s3: S3Connection,
   traits: ServerTraits,
   input: PutObjectCommandInput,

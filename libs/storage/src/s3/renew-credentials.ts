@@ -10,17 +10,17 @@ const DENIAL_INTERVAL_MS = 60_000;
  * Reads the credentials again when the server rejects them, and repeats the request if they have changed. Keys can
  * therefore be replaced and revoked while the process runs.
  */
-export function renewRejectedCredentials(client: S3Client): void {
+export function addCredentialRenewalMiddleware(client: S3Client): void {
   let renewal: Promise<AwsCredentialIdentity> | undefined;
-  let lastDenial = -Infinity;
+  let lastDenialRenewalMs = -Infinity;
 
   function shouldRenew(error: unknown): boolean {
     if (isCredentialsRejection(error)) return true;
     if (getHttpStatus(error) !== 403) return false;
     // The response to a HEAD request has no error code that would tell a revoked key from a missing permission.
     if (isError(error) && error.name !== 'AccessDenied') return true;
-    if (performance.now() - lastDenial < DENIAL_INTERVAL_MS) return false;
-    lastDenial = performance.now();
+    if (performance.now() - lastDenialRenewalMs < DENIAL_INTERVAL_MS) return false;
+    lastDenialRenewalMs = performance.now();
     return true;
   }
 
@@ -34,9 +34,9 @@ export function renewRejectedCredentials(client: S3Client): void {
       } catch (error) {
         if (!shouldRenew(error)) throw error;
         renewal ??= client.config.credentials({ forceRefresh: true }).finally(() => (renewal = undefined));
-        const currentRenewal = await renewal;
+        const renewedCredentials = await renewal;
         const fields = ['accessKeyId', 'secretAccessKey', 'sessionToken'] as const;
-        if (fields.every((field) => currentRenewal[field] === usedCredentials[field])) throw error;
+        if (fields.every((field) => renewedCredentials[field] === usedCredentials[field])) throw error;
         return next(args);
       }
     },

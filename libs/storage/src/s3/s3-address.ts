@@ -49,7 +49,7 @@ const PARAMETERS = [
 ] as const;
 type Parameter = (typeof PARAMETERS)[number];
 
-const bad = createAddressErrorFactory('s3://bucket/prefix?region=eu-central-1');
+const badAddressError = createAddressErrorFactory('s3://bucket/prefix?region=eu-central-1');
 
 /** Allows AWS's current bucket names and the older forms that other servers still accept. */
 const bucketPattern = /^[a-z0-9][a-z0-9._-]{1,61}[a-z0-9]$/i;
@@ -63,21 +63,22 @@ const MAX_PREFIX_LENGTH = 500;
  */
 export function parseS3Address(text: string): S3Address {
   const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (url === undefined) throw bad('it is not a URL');
-  if (url.hash !== '') throw bad('it has a part after #');
+  if (url === undefined) throw badAddressError('it is not a URL');
+  if (url.hash !== '') throw badAddressError('it has a part after #');
   if (url.username !== '' || url.password !== '') {
-    throw bad(
+    throw badAddressError(
       'it contains a user name or password',
       'Provide credentials with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile, or a role.',
     );
   }
   const bucket = percentDecode(url.hostname);
-  if (!bucketPattern.test(bucket)) throw bad(`${JSON.stringify(bucket)} is not a valid bucket name`);
-  const parameters = readParameters(url, PARAMETERS, bad);
+  if (!bucketPattern.test(bucket))
+    throw badAddressError(`${JSON.stringify(bucket)} is not a valid bucket name`);
+  const parameters = readParameters(url, PARAMETERS, badAddressError);
   const getParameter = (name: Parameter): string | undefined => parameters.get(name)?.[0];
   const endpoint = parseEndpoint(getParameter('endpoint'));
   if (endpoint === undefined && /--(x|xa)-s3$/.test(bucket)) {
-    throw bad(
+    throw badAddressError(
       `${JSON.stringify(bucket)} is a directory bucket (S3 Express One Zone), whose listings are not sorted`,
       'Use a general-purpose bucket.',
     );
@@ -93,7 +94,7 @@ export function parseS3Address(text: string): S3Address {
     profile: getParameter('profile'),
     encryption: parseEncryption(getParameter('sse'), getParameter('kms-key')),
     chunkClass: parseChunkClass(getParameter('chunk-class')),
-    lock: parseLockTerms(getParameter('lock'), bad),
+    lock: parseLockTerms(getParameter('lock'), badAddressError),
     url: buildCanonicalAddress(
       `s3://${bucket}/${prefix.replace(/\/$/, '')}`,
       Object.fromEntries(PARAMETERS.map((name) => [name, getParameter(name)])),
@@ -114,17 +115,17 @@ function percentDecode(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    throw bad('it has invalid percent-encoding');
+    throw badAddressError('it has invalid percent-encoding');
   }
 }
 
 function parsePrefix({ pathname }: URL, text: string): string {
   const path = percentDecode(pathname).replace(/^\/|\/+$/g, '');
   if (path === '' && !hasDotSegment(text)) return '';
-  const isPlain =
+  const hasValidSegments =
     !hasDotSegment(text) && path.split('/').every((segment) => /^[A-Za-z0-9!_.*'()=-]+$/.test(segment));
-  if (!isPlain || path.length > MAX_PREFIX_LENGTH) {
-    throw bad(
+  if (!hasValidSegments || path.length > MAX_PREFIX_LENGTH) {
+    throw badAddressError(
       'its prefix is not valid on every server',
       "Use letters, digits and !_.*'()=- between single slashes.",
     );
@@ -142,7 +143,7 @@ function parseEndpoint(text: string | undefined): string | undefined {
     url.search !== '' ||
     url.pathname !== '/'
   ) {
-    throw bad('its endpoint must look like https://s3.example.com:9000');
+    throw badAddressError('its endpoint must look like https://s3.example.com:9000');
   }
   return url.origin;
 }
@@ -150,7 +151,7 @@ function parseEndpoint(text: string | undefined): string | undefined {
 function parseBoolean(name: Parameter, text: string | undefined): boolean | undefined {
   if (text === undefined) return undefined;
   if (text === 'true' || text === 'false') return text === 'true';
-  throw bad(`its ${name} is neither true nor false`);
+  throw badAddressError(`its ${name} is neither true nor false`);
 }
 
 function parseEncryption(
@@ -158,23 +159,23 @@ function parseEncryption(
   kmsKey: string | undefined,
 ): S3Encryption | undefined {
   if (algorithm === undefined) {
-    if (kmsKey !== undefined) throw bad('it has kms-key without sse', 'Add sse=aws:kms.');
+    if (kmsKey !== undefined) throw badAddressError('it has kms-key without sse', 'Add sse=aws:kms.');
     return undefined;
   }
   if (!['AES256', 'aws:kms', 'aws:kms:dsse'].includes(algorithm)) {
-    throw bad(
+    throw badAddressError(
       `its sse is ${JSON.stringify(algorithm)}`,
       'The supported values are AES256, aws:kms and aws:kms:dsse.',
     );
   }
   if (kmsKey !== undefined && algorithm === 'AES256')
-    throw bad('it has kms-key with sse=AES256', 'Use sse=aws:kms.');
+    throw badAddressError('it has kms-key with sse=AES256', 'Use sse=aws:kms.');
   return { algorithm, kmsKey };
 }
 
 function parseChunkClass(text: string | undefined): string | undefined {
   if (text === undefined || /^[A-Z][A-Z0-9_-]{0,63}$/.test(text)) return text;
-  throw bad(
+  throw badAddressError(
     'its chunk-class is not a storage class',
     'Use a class such as STANDARD_IA, GLACIER_IR, GLACIER or DEEP_ARCHIVE.',
   );

@@ -18,8 +18,8 @@ import {
   trackActualEndpoint,
 } from './client-middleware.ts';
 import { createCredentialProvider, ensureHomeVariable, SILENT } from './credentials.ts';
-import { trackPermissions } from './permissions.ts';
-import { renewRejectedCredentials } from './renew-credentials.ts';
+import { recordPermissionsOfFailedRequests } from './permissions.ts';
+import { addCredentialRenewalMiddleware } from './renew-credentials.ts';
 import { createRequestHandler } from './request-handler.ts';
 import { describeLocation, type S3Address } from './s3-address.ts';
 import { translateS3Error, findCorrectRegion } from './s3-error.ts';
@@ -42,7 +42,7 @@ export function connectS3(
   profile?: AwsProfile,
 ): S3Connection {
   ensureHomeVariable();
-  const region = resolveRegion(address, () => client.config.serviceConfiguredEndpoint?.());
+  const region = createRegionResolver(address, () => client.config.serviceConfiguredEndpoint?.());
   const requestHandler = createRequestHandler(createStorageClient(limits, findCaFile(address, profile)));
   const client: S3Client = new S3Client({
     ...buildClientConfig(address, profile),
@@ -55,9 +55,9 @@ export function connectS3(
   const clock = createServerClock();
   limitResponseSize(client, limits.maxResponseBytes);
   trackServerClock(client, clock);
-  trackPermissions(client);
-  renewRejectedCredentials(client);
-  const comparesBy = addMd5Fallback(client);
+  recordPermissionsOfFailedRequests(client);
+  addCredentialRenewalMiddleware(client);
+  const getServerChecksumType = addMd5Fallback(client);
   const actualEndpoint = trackActualEndpoint(client, address);
   const describeCurrentLocation = (): string =>
     describeLocation(address, actualEndpoint.isOverridden ? actualEndpoint.endpoint : undefined);
@@ -76,7 +76,7 @@ export function connectS3(
         return actualEndpoint.isOverridden;
       },
       get comparesBy() {
-        return comparesBy();
+        return getServerChecksumType();
       },
     },
     clock,
@@ -116,31 +116,31 @@ interface Region {
  * Takes the region from the address, the environment or the profile. AWS requires one. Other servers usually
  * accept any region, or name theirs when they reject a request.
  */
-function resolveRegion(
+function createRegionResolver(
   { region, endpoint, profile }: S3Address,
   configuredEndpoint: () => Promise<string | undefined> | undefined,
 ): Region {
   if (region !== undefined) return { current: () => Promise.resolve(region), learnFrom: () => false };
   const { config } = new S3Client(profile === undefined ? {} : { profile });
-  let guess: string | undefined;
+  let guessedRegion: string | undefined;
   return {
     async current() {
-      if (guess !== undefined) return guess;
+      if (guessedRegion !== undefined) return guessedRegion;
       try {
         return await config.region();
       } catch (error) {
         // The AWS CLI reads this variable, and the SDK does not.
         const fallback = process.env['AWS_DEFAULT_REGION'];
-        if (fallback) return (guess = fallback);
+        if (fallback) return (guessedRegion = fallback);
         if (endpoint === undefined && (await configuredEndpoint()) === undefined) throw error;
-        return (guess = 'us-east-1');
+        return (guessedRegion = 'us-east-1');
       }
     },
     learnFrom(error) {
-      const correctRegion = guess === undefined ? undefined : findCorrectRegion(error);
+      const correctRegion = guessedRegion === undefined ? undefined : findCorrectRegion(error);
       if (correctRegion === undefined) return false;
       // A concurrent request may already have set this, but this request still needs a retry.
-      guess = correctRegion;
+      guessedRegion = correctRegion;
       return true;
     },
   };

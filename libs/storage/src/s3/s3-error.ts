@@ -9,8 +9,8 @@ import {
   isError,
   NOT_FOUND,
   THROTTLED,
-  unparsableResponse,
-  unknownServerError,
+  describeUnparsableResponse,
+  describeUnknownServerError,
 } from '../http/error-descriptions.ts';
 import { operationError, type ErrorDescription, StorageError } from '../storage-error.ts';
 import { findRequiredPermissions } from './permissions.ts';
@@ -21,7 +21,7 @@ const credentials = {
   advice: 'Check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, the profile, or the role.',
 } as const;
 
-const unanswered: ErrorDescription = {
+const roleCredentialsTimeout: ErrorDescription = {
   ...credentials,
   problem: 'the role of this machine or pod gave no credentials in time',
   advice: 'Check that the metadata service is reachable, and try again later.',
@@ -50,7 +50,7 @@ const busy: ErrorDescription = {
 };
 
 /** Maps the error codes from S3's API reference ("Error responses"). */
-const byCode: Readonly<Record<string, ErrorDescription>> = {
+const descriptionsByErrorCode: Readonly<Record<string, ErrorDescription>> = {
   NoSuchBucket: {
     code: 'storage.missing',
     problem: 'there is no such bucket',
@@ -124,7 +124,7 @@ const byCode: Readonly<Record<string, ErrorDescription>> = {
 
 const byS3Status: Readonly<Record<number, ErrorDescription | undefined>> = {
   401: { ...credentials, problem: 'the credentials were rejected' },
-  403: byCode['AccessDenied'],
+  403: descriptionsByErrorCode['AccessDenied'],
   409: busy,
   501: unsupported,
   507: noSpace,
@@ -151,35 +151,37 @@ export function translateS3Error(
 
 /** Returns undefined for a programming error. */
 function classifyError(error: Error, address: S3Address): ErrorDescription | undefined {
-  const region = classifyRegionError(error);
-  if (region !== undefined) return region;
-  if (error.name === 'RoleUnanswered') return unanswered;
+  const regionErrorDescription = classifyRegionError(error);
+  if (regionErrorDescription !== undefined) return regionErrorDescription;
+  if (error.name === 'RoleUnanswered') return roleCredentialsTimeout;
   if (error.name === 'CredentialsProviderError' || error.name === 'TokenProviderError')
     return classifyMissingCredentials(error, address);
   const status = getHttpStatus(error);
-  if (status !== undefined && status >= 200 && status < 300) return unparsableResponse('an S3 server');
+  if (status !== undefined && status >= 200 && status < 300)
+    return describeUnparsableResponse('an S3 server');
   if (error instanceof S3ServiceException || status !== undefined) {
     const description =
-      byCode[error.name] ??
-      byCode[(error as { Code?: string }).Code ?? ''] ??
+      descriptionsByErrorCode[error.name] ??
+      descriptionsByErrorCode[(error as { Code?: string }).Code ?? ''] ??
       byS3Status[status ?? 0] ??
       classifyStatus(status);
-    if (description === undefined) return unknownServerError(error.name);
-    return withKmsAdvice(withPermissions(description, error), address);
+    if (description === undefined) return describeUnknownServerError(error.name);
+    return withKmsAdvice(withRequiredPermissionsHint(description, error), address);
   }
-  const connection = classifyConnectionError(
+  const connectionErrorDescription = classifyConnectionError(
     error,
     "Provide the server's CA certificate with SSL_CERT_FILE or with ca-file in the address",
   );
-  if (connection !== undefined) return connection;
+  if (connectionErrorDescription !== undefined) return connectionErrorDescription;
   // The SDK attaches the response to errors that it throws while parsing one.
-  const isAnswered = Object.hasOwn(error, '$response') || Object.hasOwn(error, '$metadata');
-  return isAnswered ? unparsableResponse('an S3 server') : undefined;
+  const hasResponse = Object.hasOwn(error, '$response') || Object.hasOwn(error, '$metadata');
+  return hasResponse ? describeUnparsableResponse('an S3 server') : undefined;
 }
 
-function withPermissions(description: ErrorDescription, error: Error): ErrorDescription {
+function withRequiredPermissionsHint(description: ErrorDescription, error: Error): ErrorDescription {
   const permissions = findRequiredPermissions(error);
-  if (description !== byCode['AccessDenied'] || permissions === undefined) return description;
+  if (description !== descriptionsByErrorCode['AccessDenied'] || permissions === undefined)
+    return description;
   return { ...description, problem: `${description.problem}, and the request needs ${permissions}` };
 }
 
@@ -219,7 +221,8 @@ function classifyMissingCredentials({ message }: Error, { profile }: S3Address):
 /** Whether the server says that the credentials are unknown, wrong or expired. */
 export function isCredentialsRejection(error: unknown): boolean {
   return (
-    isError(error) && (byCode[error.name]?.code === 'storage.bad-credentials' || getHttpStatus(error) === 401)
+    isError(error) &&
+    (descriptionsByErrorCode[error.name]?.code === 'storage.bad-credentials' || getHttpStatus(error) === 401)
   );
 }
 
@@ -229,9 +232,10 @@ export function isCredentialsRejection(error: unknown): boolean {
  */
 export function mayBeHeaderRejection(error: unknown): boolean {
   if (!isError(error)) return false;
-  const isExplained = Object.hasOwn(byCode, error.name) || classifyRegionError(error) !== undefined;
+  const hasKnownCause =
+    Object.hasOwn(descriptionsByErrorCode, error.name) || classifyRegionError(error) !== undefined;
   const status = getHttpStatus(error);
-  return status === 501 || error.name === 'SignatureDoesNotMatch' || (status === 400 && !isExplained);
+  return status === 501 || error.name === 'SignatureDoesNotMatch' || (status === 400 && !hasKnownCause);
 }
 
 function classifyRegionError(error: Error): ErrorDescription | undefined {

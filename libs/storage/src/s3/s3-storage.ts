@@ -5,14 +5,14 @@ import { assertObjectName, assertPrefix } from '../object-name.ts';
 import { type OpenOptions, type Storage } from '../storage.ts';
 import { withCloseGuard } from '../storage-wrappers.ts';
 import { createColdStorageAccess } from './cold-objects.ts';
-import { deleteObject } from './delete-object.ts';
-import { lifecycleRules } from './lifecycle-rules.ts';
+import { deleteObjectAndAllVersions } from './delete-object.ts';
+import { createLifecycleRuleReader } from './lifecycle-rules.ts';
 import { listFolders, listObjects } from './list-objects.ts';
 import { readAwsProfile } from './aws-profile.ts';
 import { createObjectLock } from './object-lock.ts';
 import { createObjectVersions } from './object-versions.ts';
 import { getObject, statObject } from './objects.ts';
-import { probeServer } from './probe-server.ts';
+import { verifyServerCompatibility } from './probe-server.ts';
 import { putObject, type ServerTraits } from './put-object.ts';
 import { parseS3Address } from './s3-address.ts';
 import { connectS3, type S3Connection } from './s3-connection.ts';
@@ -29,7 +29,7 @@ export async function openS3(url: string, { s3Credentials, create }: OpenOptions
       // Listings skip names that begin with a dot, so objects that cannot be deleted do not disturb the store.
       const prefix = `${address.prefix}.init-probe-${randomBytes(8).toString('hex')}/`;
       const limits = { ...s3.limits, namesPerPage: 3 };
-      await probeServer(
+      await verifyServerCompatibility(
         createS3Storage({ ...s3, limits, address: { ...address, prefix, lock: undefined } }),
         address.url,
       );
@@ -57,7 +57,7 @@ export function createS3Storage(s3: S3Connection): Storage {
     cold: createColdStorageAccess(s3),
     lock: createObjectLock(s3),
     versions: createObjectVersions(s3),
-    lifecycle: lifecycleRules(s3),
+    lifecycle: createLifecycleRuleReader(s3),
 
     async put(name, parts, { signal } = {}) {
       assertObjectName(name);
@@ -86,7 +86,7 @@ export function createS3Storage(s3: S3Connection): Storage {
 
     async delete(name, { signal } = {}) {
       assertObjectName(name);
-      await deleteObject(s3, traits, name, signal);
+      await deleteObjectAndAllVersions(s3, traits, name, signal);
     },
 
     now: () =>

@@ -7,7 +7,7 @@ import {
 } from '@aws-sdk/client-s3';
 import {
   type LockProbe,
-  lockReport,
+  buildLockReport,
   newProbeObjectName,
   type ReportedLockSettings,
   probeLockEnforcement,
@@ -34,17 +34,17 @@ export async function verifyLockEnforcement(
     }),
   );
   if (reportedSettings.enabled === false)
-    return lockReport(reportedSettings, {
+    return buildLockReport(reportedSettings, {
       enforced: false,
       reason: 'the bucket was made without Object Lock',
     });
   if (reportedSettings.byDefault?.mode === 'compliance') {
     const { days } = reportedSettings.byDefault;
     const reason = `the bucket locks in compliance mode by default, so a test object might have to stay for ${days} days`;
-    return lockReport(reportedSettings, { enforced: undefined, reason });
+    return buildLockReport(reportedSettings, { enforced: undefined, reason });
   }
   return s3.request('test the lock', signal, 0, async (abortSignal) =>
-    lockReport(
+    buildLockReport(
       reportedSettings,
       await probeLockEnforcement(s3.clock, createLockProbe(s3, abortSignal), abortSignal),
     ),

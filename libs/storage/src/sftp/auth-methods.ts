@@ -25,7 +25,7 @@ export async function listAuthMethods(address: SftpAddress): Promise<AnyAuthMeth
     methods.push({ type: 'publickey', username, ...(await readPrivateKey(file, passphrase)) });
   let keyError: StorageError | undefined;
   /** Skips keys that cannot be used, such as one whose passphrase was not given: the agent may have it. */
-  async function offerKeys(files: readonly string[]): Promise<void> {
+  async function addUsableKeyFiles(files: readonly string[]): Promise<void> {
     for (const file of files.filter((each) => existsSync(each))) {
       try {
         methods.push({ type: 'publickey', username, ...(await readPrivateKey(file, passphrase)) });
@@ -36,13 +36,13 @@ export async function listAuthMethods(address: SftpAddress): Promise<AnyAuthMeth
   }
   if (address.identityFiles.length === 0 && address.passwordFile === undefined) {
     const configuredFiles = address.sshConfig?.identityFiles ?? [];
-    await offerKeys(configuredFiles);
+    await addUsableKeyFiles(configuredFiles);
     const agent = address.sshConfig?.agent ?? process.env['SSH_AUTH_SOCK'] ?? '';
     if (agent !== '' && agent !== 'none') methods.push({ type: 'agent', username, agent });
     const homePath = getHomeFolder();
     const defaults =
       homePath === undefined ? [] : DEFAULT_KEYS.map((name) => path.join(homePath, '.ssh', name));
-    await offerKeys(defaults.filter((file) => !configuredFiles.includes(file)));
+    await addUsableKeyFiles(defaults.filter((file) => !configuredFiles.includes(file)));
   }
   if (address.passwordFile !== undefined) {
     const password = await readSecret(address.passwordFile);

@@ -23,7 +23,7 @@ export interface ConnectionPool {
 export function createConnectionPool(connect: () => Promise<SftpConnection>): ConnectionPool {
   let connections: SftpConnection[] = [];
   let connectPromise: Promise<SftpConnection> | undefined;
-  let pausedUntil = 0;
+  let growthPausedUntilMs = 0;
   let isClosed = false;
 
   function addConnection(connection: SftpConnection): SftpConnection {
@@ -35,10 +35,10 @@ export function createConnectionPool(connect: () => Promise<SftpConnection>): Co
     return connection;
   }
 
-  function connectOnce(): Promise<SftpConnection> {
+  function startOrJoinConnectAttempt(): Promise<SftpConnection> {
     connectPromise ??= connect()
       .then(addConnection, (error: unknown) => {
-        pausedUntil = performance.now() + GROW_PAUSE_MS;
+        growthPausedUntilMs = performance.now() + GROW_PAUSE_MS;
         throw error;
       })
       .finally(() => (connectPromise = undefined));
@@ -47,9 +47,9 @@ export function createConnectionPool(connect: () => Promise<SftpConnection>): Co
 
   /** Opens another connection in the background. The current request does not wait for it. */
   function growPool(): void {
-    if (connections.length >= MAX_CONNECTIONS || performance.now() < pausedUntil) return;
+    if (connections.length >= MAX_CONNECTIONS || performance.now() < growthPausedUntilMs) return;
     // Some servers allow fewer connections. The existing ones then do all the work.
-    connectOnce().catch(() => undefined);
+    startOrJoinConnectAttempt().catch(() => undefined);
   }
 
   return {
@@ -60,7 +60,7 @@ export function createConnectionPool(connect: () => Promise<SftpConnection>): Co
         (a, b) => (a !== undefined && a.busy <= b.busy ? a : b),
         undefined,
       );
-      if (leastBusyConnection === undefined) return connectOnce();
+      if (leastBusyConnection === undefined) return startOrJoinConnectAttempt();
       if (leastBusyConnection.busy >= BUSY_THRESHOLD) growPool();
       return leastBusyConnection;
     },

@@ -80,13 +80,13 @@ function createPinnedHostCheck(address: SftpAddress, fingerprint: string): HostC
   };
 }
 
-async function readKnownHosts(file: string, isGiven: boolean): Promise<string> {
+async function readKnownHosts(file: string, isNamedInAddress: boolean): Promise<string> {
   try {
     const bytes = await readFile(file);
     // Comments may be in any encoding.
     return decodeText(bytes) ?? bytes.toString('latin1');
   } catch (cause) {
-    if (!isGiven && (cause as NodeJS.ErrnoException).code === 'ENOENT') return '';
+    if (!isNamedInAddress && (cause as NodeJS.ErrnoException).code === 'ENOENT') return '';
     throw new StorageError('storage.host-key', `The known_hosts file ${file} cannot be read.`, {
       advice: 'Check the path, and whether this user may read it.',
       cause,
@@ -108,16 +108,16 @@ interface KnownKeys {
 
 /** Like ssh, this prefers keys listed with the port and falls back to keys listed without one. */
 export function knownKeys(text: string, host: string, port: number): KnownKeys {
-  const keysWithoutPort = findKeys(text, host.toLowerCase());
+  const keysWithoutPort = findKeysByHostName(text, host.toLowerCase());
   if (port === 22) return keysWithoutPort;
-  const { trusted, revoked } = findKeys(text, `[${host.toLowerCase()}]:${port}`);
+  const { trusted, revoked } = findKeysByHostName(text, `[${host.toLowerCase()}]:${port}`);
   return {
     trusted: trusted.length > 0 ? trusted : keysWithoutPort.trusted,
     revoked: [...revoked, ...keysWithoutPort.revoked],
   };
 }
 
-function findKeys(text: string, name: string): KnownKeys {
+function findKeysByHostName(text: string, name: string): KnownKeys {
   const trustedKeys: Buffer[] = [];
   const revokedKeys: Buffer[] = [];
   for (const line of text.split('\n')) {

@@ -6,38 +6,38 @@ import { type SftpConnection } from './sftp-connection.ts';
 /** Sends one request on the raw SFTP handle, and turns its SFTP status into a system error. */
 export async function sendRequest<T>(
   connection: SftpConnection,
-  call: string,
+  syscallName: string,
   work: Parameters<typeof connection.request<T>>[1],
 ): Promise<T> {
   try {
-    return await connection.request<T>(call, work);
+    return await connection.request<T>(syscallName, work);
   } catch (error) {
-    throw toSystemError(error, call);
+    throw toSystemError(error, syscallName);
   }
 }
 
 /** Runs one operation of ssh2-sftp-client, and turns its SFTP status into a system error. */
 export async function runOperation<T>(
   connection: SftpConnection,
-  call: string,
+  syscallName: string,
   operation: Parameters<typeof connection.run<T>>[1],
 ): Promise<T> {
   try {
-    return await connection.run(call, operation);
+    return await connection.run(syscallName, operation);
   } catch (error) {
-    throw toSystemError(error, call);
+    throw toSystemError(error, syscallName);
   }
 }
 
 /** Converts an SFTP error into a system error. A generic failure status becomes EREMOTEIO. */
-export function toSystemError(error: unknown, call: string): unknown {
+export function toSystemError(error: unknown, syscallName: string): unknown {
   if (systemCode(error) !== undefined) return error;
   const code = statusToSystemCode(error);
-  if (code !== undefined) return systemError(code, call, error);
-  if (isStatus(error)) return systemError('EREMOTEIO', call, error);
+  if (code !== undefined) return systemError(code, syscallName, error);
+  if (isServerStatusError(error)) return systemError('EREMOTEIO', syscallName, error);
   const { message } = error as Error;
-  if (/more data than requested/i.test(message)) return systemError('EPROTO', call, error);
-  return /no response from server/i.test(message) ? systemError('ECONNRESET', call, error) : error;
+  if (/more data than requested/i.test(message)) return systemError('EPROTO', syscallName, error);
+  return /no response from server/i.test(message) ? systemError('ECONNRESET', syscallName, error) : error;
 }
 
 /**
@@ -91,7 +91,7 @@ export function statusToSystemCode(error: unknown): string | undefined {
 }
 
 /** Whether the server answered with an error status. The statuses for a lost connection do not count. */
-export function isStatus(error: unknown): boolean {
+export function isServerStatusError(error: unknown): boolean {
   return typeof (error as { code?: unknown }).code === 'number' && statusToSystemCode(error) !== 'ECONNRESET';
 }
 

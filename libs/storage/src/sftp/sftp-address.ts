@@ -27,7 +27,7 @@ export interface SftpAddress {
 
 const PARAMETERS = ['identity', 'passphrase-file', 'password-file', 'known-hosts', 'fingerprint'] as const;
 
-const bad = createAddressErrorFactory('sftp://user@host:22/srv/backups');
+const badAddressError = createAddressErrorFactory('sftp://user@host:22/srv/backups');
 
 /**
  * Reads `sftp://user@host:port/path?identity=FILE&passphrase-file=FILE&password-file=FILE&known-hosts=FILE&fingerprint=SHA256:…`.
@@ -37,20 +37,23 @@ const bad = createAddressErrorFactory('sftp://user@host:22/srv/backups');
  */
 export function parseSftpAddress(text: string, userName: string): SftpAddress {
   const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (url === undefined || url.hash !== '') throw bad('it is not a URL');
+  if (url === undefined || url.hash !== '') throw badAddressError('it is not a URL');
   if (url.password !== '')
-    throw bad('it contains a password', 'Put the password into a file, and name it with ?password-file=…');
+    throw badAddressError(
+      'it contains a password',
+      'Put the password into a file, and name it with ?password-file=…',
+    );
   const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
-  if (host === '') throw bad('it names no host');
-  if (hasDotSegment(text)) throw bad('its path has . or .. in it');
-  const parameters = readParameters(url, PARAMETERS, bad, 'identity');
+  if (host === '') throw badAddressError('it names no host');
+  if (hasDotSegment(text)) throw badAddressError('its path has . or .. in it');
+  const parameters = readParameters(url, PARAMETERS, badAddressError, 'identity');
   const user = decodeURIComponent(url.username) || userName;
-  if (user === '') throw bad('it names no user, and the local user has no name');
+  if (user === '') throw badAddressError('it names no user, and the local user has no name');
   const port = url.port === '' ? 22 : Number(url.port);
   const path = parsePath(url);
   const fingerprint = parameters.get('fingerprint')?.[0];
   if (fingerprint !== undefined && !/^SHA256:[A-Za-z0-9+/]{43}=?$/.test(fingerprint)) {
-    throw bad(
+    throw badAddressError(
       'its fingerprint must look like SHA256:…',
       'See `ssh-keyscan HOST | ssh-keygen -lf -` for the fingerprints of a host.',
     );
@@ -104,11 +107,12 @@ function parsePath({ pathname }: URL): string {
   try {
     path = decodeURIComponent(pathname);
   } catch {
-    throw bad('its path cannot be decoded');
+    throw badAddressError('its path cannot be decoded');
   }
-  if (path.includes('\0')) throw bad('its path has a zero byte in it');
+  if (path.includes('\0')) throw badAddressError('its path has a zero byte in it');
   const trimmedPath = path.replace(/\/+/g, '/').replace(/\/$/, '');
-  if (trimmedPath === '' || trimmedPath === '/~') throw bad('it names no folder');
-  if (trimmedPath.split('/').some((segment) => segment === '..')) throw bad('its path contains ..');
+  if (trimmedPath === '' || trimmedPath === '/~') throw badAddressError('it names no folder');
+  if (trimmedPath.split('/').some((segment) => segment === '..'))
+    throw badAddressError('its path contains ..');
   return trimmedPath.startsWith('/~/') ? trimmedPath.slice(1) : trimmedPath;
 }

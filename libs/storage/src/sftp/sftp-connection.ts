@@ -79,18 +79,18 @@ export async function connectSftp(
   const socket = new Socket();
   const pendingRejections = new Set<(error: Error) => void>();
   let isOpen = true;
-  let silence: NodeJS.Timeout | undefined;
+  let silenceTimer: NodeJS.Timeout | undefined;
 
   const markConnectionLost = (code: string): void => {
     isOpen = false;
-    clearTimeout(silence);
+    clearTimeout(silenceTimer);
     socket.destroy();
     for (const fail of [...pendingRejections]) fail(systemError(code, 'sftp'));
   };
   /** Restarts the silence timer, on the first pending request and after each response. */
   const restartSilenceTimer = (): void => {
-    clearTimeout(silence);
-    silence =
+    clearTimeout(silenceTimer);
+    silenceTimer =
       pendingRejections.size === 0
         ? undefined
         : setTimeout(() => markConnectionLost('ETIMEDOUT'), limits.silenceMs);
@@ -152,7 +152,7 @@ export async function connectSftp(
 }
 
 /**
- * Authenticates and opens the SFTP channel. Afterwards `lose` is called if the connection or the channel
+ * Authenticates and opens the SFTP channel. Afterwards `onConnectionLost` is called if the connection or the channel
  * closes.
  */
 async function openChannel(
@@ -160,17 +160,17 @@ async function openChannel(
   socket: Socket,
   address: SftpAddress,
   limits: SftpLimits,
-  lose: (code: string) => void,
+  onConnectionLost: (code: string) => void,
 ): Promise<SFTPWrapper> {
-  const check = await createHostKeyCheck(address);
+  const hostKeyCheck = await createHostKeyCheck(address);
   const authHandler = await listAuthMethods(address);
-  let refusal: StorageError | undefined;
-  let agent: Error | undefined;
+  let hostKeyError: StorageError | undefined;
+  let agentError: Error | undefined;
   let connectTimer: NodeJS.Timeout | undefined;
   return new Promise<SFTPWrapper>((resolve, reject) => {
     const failConnection = (failure: ConnectFailure): void => {
-      lose('ECONNRESET');
-      reject(refusal ?? toConnectError(failure, address, agent));
+      onConnectionLost('ECONNRESET');
+      reject(hostKeyError ?? toConnectError(failure, address, agentError));
     };
     // The library's own timeout ends after authentication, but SFTP may still never start.
     connectTimer = setTimeout(() => failConnection(systemError('ETIMEDOUT', 'connect')), limits.connectMs);
@@ -182,17 +182,17 @@ async function openChannel(
       readyTimeout: 0,
       keepaliveInterval: limits.keepAliveMs,
       keepaliveCountMax: KEEP_ALIVES,
-      ...(check.algorithms && { algorithms: { serverHostKey: check.algorithms as never } }),
+      ...(hostKeyCheck.algorithms && { algorithms: { serverHostKey: hostKeyCheck.algorithms as never } }),
       hostVerifier: (key: Buffer) => {
-        refusal = check.refusal(key);
-        return refusal === undefined;
+        hostKeyError = hostKeyCheck.refusal(key);
+        return hostKeyError === undefined;
       },
     });
     const ssh = client.client;
     // The library's error listener gives up when the SSH agent fails, although ssh2 goes on to the next sign-in method.
     // It also drops the `level` that tells a refused sign-in from a network failure.
     ssh.removeAllListeners('error').on('error', (error: ConnectFailure) => {
-      if (error.level === 'agent') agent = error;
+      if (error.level === 'agent') agentError = error;
       else failConnection(error);
     });
     for (const event of ['end', 'close'])
@@ -203,13 +203,13 @@ async function openChannel(
     ssh.setNoDelay(true);
     connectPromise.then(
       (channel) => {
-        channel.on('close', () => lose('ECONNRESET'));
+        channel.on('close', () => onConnectionLost('ECONNRESET'));
         // The channel emits an error for malformed packets.
-        channel.on('error', () => lose('EPROTO'));
+        channel.on('error', () => onConnectionLost('EPROTO'));
         resolve(channel);
       },
       (error: unknown) => {
-        lose('ECONNRESET');
+        onConnectionLost('ECONNRESET');
         reject(isSignedIn ? noSftpError(address, error as Error) : (error as Error));
       },
     );
@@ -225,37 +225,41 @@ async function openChannel(
 /** The error that ssh2 emits for a failed connection attempt. */
 type ConnectFailure = Error & { readonly level?: string; readonly code?: string };
 
-/** @param agent the error from the SSH agent, if it failed */
-function toConnectError(error: ConnectFailure, address: SftpAddress, agent: Error | undefined): StorageError {
+/** @param agentError the error from the SSH agent, if it failed */
+function toConnectError(
+  error: ConnectFailure,
+  address: SftpAddress,
+  agentError: Error | undefined,
+): StorageError {
   const hostAndPort = `${address.host}:${address.port}`;
-  const tooMany = /too many authentication/i.test(error.message);
-  if (error.level === 'client-authentication' || tooMany) {
+  const triedTooManyKeys = /too many authentication/i.test(error.message);
+  if (error.level === 'client-authentication' || triedTooManyKeys) {
     return new StorageError(
       'storage.bad-credentials',
-      `The server ${hostAndPort} rejected the login of ${address.user}: ${describeLoginFailure(address, tooMany, agent)}.`,
+      `The server ${hostAndPort} rejected the login of ${address.user}: ${describeLoginFailure(address, triedTooManyKeys, agentError)}.`,
       {
-        advice: tooMany
+        advice: triedTooManyKeys
           ? 'Select the right key with ?identity=FILE.'
           : "Check the user name, and that the public key is in that user's authorized_keys.",
         cause: error,
       },
     );
   }
-  const handshake = error.level === 'handshake' || /no matching|host key/i.test(error.message);
+  const isHandshakeFailure = error.level === 'handshake' || /no matching|host key/i.test(error.message);
   return new StorageError(
     'storage.unreachable',
     `Could not connect to the server ${hostAndPort}: ${describeReason(error)}.`,
     {
-      advice: handshake
+      advice: isHandshakeFailure
         ? 'Its algorithms may be too old, or its host key types may differ from those in known_hosts.'
         : 'Check host and port, and whether an SSH server runs there.',
-      retryable: !handshake,
+      retryable: !isHandshakeFailure,
       cause: error,
     },
   );
 
   function describeReason({ code, message }: ConnectFailure): string {
-    if (handshake) return `the SSH handshake found no common algorithm (${message})`;
+    if (isHandshakeFailure) return `the SSH handshake found no common algorithm (${message})`;
     if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') return 'its host name was not found';
     if (code === 'ECONNREFUSED') return 'it refuses connections';
     if (code === 'ETIMEDOUT') return 'it did not answer in time';
@@ -263,27 +267,33 @@ function toConnectError(error: ConnectFailure, address: SftpAddress, agent: Erro
   }
 }
 
-function describeLoginFailure(address: SftpAddress, tooMany: boolean, agent: Error | undefined): string {
-  if (tooMany) return 'too many keys were tried';
+function describeLoginFailure(
+  address: SftpAddress,
+  triedTooManyKeys: boolean,
+  agentError: Error | undefined,
+): string {
+  if (triedTooManyKeys) return 'too many keys were tried';
   if (address.passwordFile !== undefined) return `it does not accept the password in ${address.passwordFile}`;
   const rejectedKeysText =
     address.identityFiles.length === 0
       ? "it accepts none of the agent's keys or the default keys"
       : `it does not accept the key in ${address.identityFiles.join(' or ')}`;
-  return agent === undefined ? rejectedKeysText : `${rejectedKeysText} (and the agent: ${agent.message})`;
+  return agentError === undefined
+    ? rejectedKeysText
+    : `${rejectedKeysText} (and the agent: ${agentError.message})`;
 }
 
 /** @param cause the error that prevented SFTP from starting after a successful login */
 function noSftpError({ host, port }: SftpAddress, cause: Error): StorageError {
   // A signal means that the subsystem was killed, as in a shutdown. A missing subsystem is refused or exits
   // by itself.
-  const isCutOff = /received (signal|unexpected)/i.test(cause.message);
-  const problem = isCutOff ? 'closed the SFTP session before it started' : 'offers no SFTP';
+  const wasSessionInterrupted = /received (signal|unexpected)/i.test(cause.message);
+  const problem = wasSessionInterrupted ? 'closed the SFTP session before it started' : 'offers no SFTP';
   return new StorageError('storage.unreachable', `The server ${host}:${port} ${problem}.`, {
-    advice: isCutOff
+    advice: wasSessionInterrupted
       ? "Check the server's log."
       : 'Its sshd needs a line such as: Subsystem sftp internal-sftp',
-    retryable: isCutOff,
+    retryable: wasSessionInterrupted,
     cause,
   });
 }

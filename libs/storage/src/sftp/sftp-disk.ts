@@ -10,7 +10,7 @@ import {
   toSystemError,
   statusToSystemCode,
   isEndOfFile,
-  isStatus,
+  isServerStatusError,
   isUnsupported,
   lstatIfExists,
   runOperation,
@@ -29,7 +29,7 @@ import { StorageError } from '../storage-error.ts';
  */
 export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = DEFAULT_LIMITS): Disk {
   /** How the server's rename treats an existing target. It is only tested if the server has no hard links. */
-  let renames: 'safe' | 'unknown' | 'overwrites' = 'unknown';
+  let renameBehaviour: 'safe' | 'unknown' | 'overwrites' = 'unknown';
 
   const withConnection = async <T>(work: (connection: SftpConnection) => Promise<T>): Promise<T> =>
     work(await pool.take());
@@ -55,10 +55,16 @@ export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = 
     return (await diagnoseWriteFailure(connection, targetPath, call, error)) ?? toSystemError(error, call);
   }
 
-  async function linkByRename(connection: SftpConnection, existing: string, path: string): Promise<void> {
-    if (renames === 'unknown')
-      renames = (await renameOverwrites(connection, dirname(existing))) ? 'overwrites' : 'safe';
-    if (renames === 'overwrites') throw systemError('ENOTSUP', 'link');
+  async function renameInsteadOfHardLink(
+    connection: SftpConnection,
+    existing: string,
+    path: string,
+  ): Promise<void> {
+    if (renameBehaviour === 'unknown')
+      renameBehaviour = (await testWhetherRenameOverwrites(connection, dirname(existing)))
+        ? 'overwrites'
+        : 'safe';
+    if (renameBehaviour === 'overwrites') throw systemError('ENOTSUP', 'link');
     try {
       await connection.run('rename', (client) => client.rename(existing, path));
     } catch (error) {
@@ -76,7 +82,7 @@ export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = 
     try {
       await connection.request('link', (sftp, done) => sftp.ext_openssh_hardlink(existing, path, done));
     } catch (error) {
-      if (isStatus(error)) return false;
+      if (isServerStatusError(error)) return false;
       throw toSystemError(error, 'link');
     }
     await connection.run('unlink', (client) => client.delete(path)).catch(() => undefined);
@@ -125,15 +131,15 @@ export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = 
 
     link: (existing, path) =>
       withConnection(async (connection) => {
-        if (renames !== 'unknown') return linkByRename(connection, existing, path);
+        if (renameBehaviour !== 'unknown') return renameInsteadOfHardLink(connection, existing, path);
         try {
           await connection.request('link', (sftp, done) => sftp.ext_openssh_hardlink(existing, path, done));
         } catch (error) {
-          if (isUnsupported(error)) return linkByRename(connection, existing, path);
+          if (isUnsupported(error)) return renameInsteadOfHardLink(connection, existing, path);
           const diagnosis = await diagnoseFailure(connection, error, 'link', path);
-          const isWithoutLinks =
+          const lacksHardLinkSupport =
             systemCode(diagnosis) === 'EACCES' && !(await supportsLinks(connection, existing));
-          throw isWithoutLinks ? systemError('EPERM', 'link', error) : diagnosis;
+          throw lacksHardLinkSupport ? systemError('EPERM', 'link', error) : diagnosis;
         }
       }),
 
@@ -240,7 +246,10 @@ function tooManyNamesError(path: string, maxNames: number): StorageError {
 /**
  * Tests with two temporary files whether rename replaces an existing target, which differs between servers.
  */
-async function renameOverwrites(connection: SftpConnection, temporaryFolder: string): Promise<boolean> {
+async function testWhetherRenameOverwrites(
+  connection: SftpConnection,
+  temporaryFolder: string,
+): Promise<boolean> {
   const createdPaths: string[] = [];
   try {
     while (createdPaths.length < 2) {
@@ -255,7 +264,7 @@ async function renameOverwrites(connection: SftpConnection, temporaryFolder: str
     return true;
   } catch (error) {
     // Only an error status from the server counts as a refusal. A lost connection proves nothing.
-    if (createdPaths.length === 2 && isStatus(error)) return false;
+    if (createdPaths.length === 2 && isServerStatusError(error)) return false;
     throw toSystemError(error, 'rename');
   } finally {
     for (const path of createdPaths)
@@ -289,7 +298,7 @@ async function statFileSystem(connection: SftpConnection, path: string): Promise
       sftp.ext_openssh_statvfs(path, done as never),
     );
   } catch (error) {
-    if (isStatus(error) || isUnsupported(error)) return undefined;
+    if (isServerStatusError(error) || isUnsupported(error)) return undefined;
     throw toSystemError(error, 'statvfs');
   }
 }

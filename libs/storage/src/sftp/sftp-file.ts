@@ -7,7 +7,7 @@ import {
   toSystemError,
   statusToSystemCode,
   isEndOfFile,
-  isStatus,
+  isServerStatusError,
   isUnsupported,
   sendRequest,
   toStats,
@@ -44,22 +44,22 @@ export function createSftpFile(
   let position = 0;
   let isClosed = false;
   /** True if a failure to close cannot lose data, because the file is only read or is fully flushed. */
-  let isSettled = knownStats !== undefined;
-  let changingMode: Promise<unknown> | undefined;
+  let canIgnoreCloseFailure = knownStats !== undefined;
+  let pendingChmod: Promise<unknown> | undefined;
   /** Resolves when all writes sent so far are acknowledged. */
   let pendingWrite: Promise<unknown> = Promise.resolve();
 
   /** Resolves when all pieces are sent. The returned `arrived` resolves when they are acknowledged. */
   async function sendPieces(
     bytes: Buffer,
-    each: (offset: number, size: number) => Promise<unknown>,
+    writePiece: (offset: number, size: number) => Promise<unknown>,
   ): Promise<{ readonly arrived: Promise<unknown> }> {
     const pendingWrites: Promise<unknown>[] = [];
     for (let offset = 0; offset < bytes.length; offset += WRITE_PIECE) {
       // Wait for the oldest pending piece, because responses arrive in the order of the requests.
       if (pendingWrites.length >= MAX_PENDING_WRITES)
         await pendingWrites[pendingWrites.length - MAX_PENDING_WRITES];
-      const piece = each(offset, Math.min(WRITE_PIECE, bytes.length - offset));
+      const piece = writePiece(offset, Math.min(WRITE_PIECE, bytes.length - offset));
       piece.catch(() => undefined);
       pendingWrites.push(piece);
     }
@@ -131,13 +131,13 @@ export function createSftpFile(
 
     /** Does not wait for the response. The following `sync` does, which saves a round trip. */
     chmod(mode: number) {
-      changingMode = connection
+      pendingChmod = connection
         .request('fchmod', (sftp, done) => sftp.fchmod(handle, mode, done))
         .catch((error: unknown) => {
           // The read-only mode only guards against accidents, and some servers forbid changing modes.
-          if (!isStatus(error) && !isUnsupported(error)) throw toSystemError(error, 'fchmod');
+          if (!isServerStatusError(error) && !isUnsupported(error)) throw toSystemError(error, 'fchmod');
         });
-      changingMode.catch(() => undefined);
+      pendingChmod.catch(() => undefined);
       return Promise.resolve();
     },
 
@@ -150,16 +150,16 @@ export function createSftpFile(
       const [writeOutcome, flushOutcome, chmodOutcome] = await Promise.allSettled([
         pendingWrite,
         flushPromise,
-        changingMode,
+        pendingChmod,
       ]);
       if (writeOutcome.status === 'rejected') throw await toWriteError(writeOutcome.reason);
       if (
         flushOutcome.status === 'rejected' &&
-        !isSyncUnavailable(flushOutcome.reason, diagnoseWriteFailure === undefined)
+        !isIgnorableFsyncError(flushOutcome.reason, diagnoseWriteFailure === undefined)
       )
         throw toSystemError(flushOutcome.reason, 'fsync');
       if (chmodOutcome.status === 'rejected') throw chmodOutcome.reason;
-      isSettled ||= flushOutcome.status === 'fulfilled';
+      canIgnoreCloseFailure ||= flushOutcome.status === 'fulfilled';
     },
 
     async stat() {
@@ -174,20 +174,27 @@ export function createSftpFile(
       if (isClosed) return;
       isClosed = true;
       const closePromise = sendRequest(connection, 'close', (sftp, done) => sftp.close(handle, done));
-      if (isSettled) closePromise.catch(() => undefined);
+      if (canIgnoreCloseFailure) closePromise.catch(() => undefined);
       else await closePromise;
     },
   };
   return file as unknown as DiskFile;
 
   async function toWriteError(error: unknown): Promise<unknown> {
-    return (isStatus(error) && (await diagnoseWriteFailure?.(error))) || toSystemError(error, 'write');
+    return (
+      (isServerStatusError(error) && (await diagnoseWriteFailure?.(error))) || toSystemError(error, 'write')
+    );
   }
 
-  async function readOnce(buffer: Buffer, at: number, size: number, from: number): Promise<number> {
+  async function readOnce(
+    buffer: Buffer,
+    bufferOffset: number,
+    size: number,
+    filePosition: number,
+  ): Promise<number> {
     try {
       const count = await connection.request<number>('read', (sftp, done) =>
-        sftp.read(handle, buffer, at, size, from, done),
+        sftp.read(handle, buffer, bufferOffset, size, filePosition, done),
       );
       // More bytes than requested would have overwritten other parts of the buffer.
       if (count > size) throw systemError('EIO', 'read');
@@ -203,6 +210,6 @@ export function createSftpFile(
  * Whether an fsync failure can be ignored. The server may lack the extension (`durableFolders` is false for
  * SFTP anyway), and Windows cannot flush a file that is open for reading.
  */
-function isSyncUnavailable(error: unknown, isReading: boolean): boolean {
+function isIgnorableFsyncError(error: unknown, isReading: boolean): boolean {
   return isUnsupported(error) || (isReading && statusToSystemCode(error) === 'EACCES');
 }

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { newApiKey, newDefinitionKeys, type Role } from '@etcd-kloset/platform';
+import { newApiKey, generateDefinitionKeyPair, type Role } from '@etcd-kloset/platform';
 import { EtcdCluster, freePorts, requireRedis } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
 import { backupThroughApi, getJson } from '../services/api-calls.ts';
@@ -54,7 +54,7 @@ export async function startFuzzSystem(): Promise<FuzzSystem> {
     configuration: buildConfiguration(etcd.endpoints, { port: port!, inside }, made),
   });
   writeFileSync(path.join(system.folder, 'webhook.secret'), 'a secret of webhooks\n', { mode: 0o600 });
-  const { signingKey, publicKey } = newDefinitionKeys();
+  const { signingKey, publicKey } = generateDefinitionKeyPair();
   writeFileSync(path.join(system.folder, 'signing.key'), signingKey, { mode: 0o600 });
   writeFileSync(path.join(system.folder, 'definitions.pub'), publicKey);
   const endpoints = [...etcd.endpoints, `http://127.0.0.1:${unusedPort!}`];

@@ -12,7 +12,7 @@ import {
   jobParams,
   buildPageSchema,
   pageQuery,
-  queryList,
+  repeatableQuerySchema,
   store,
   time,
 } from '../common.ts';
@@ -82,7 +82,7 @@ const acceptedBackupSchema = z
   })
   .meta({ id: 'AcceptedBackup' });
 
-const state = queryList(z.enum(JOB_STATES), JOB_STATES.length)
+const state = repeatableQuerySchema(z.enum(JOB_STATES), JOB_STATES.length)
   .optional()
   .meta({ description: 'Only in this state; may be given several times.' });
 

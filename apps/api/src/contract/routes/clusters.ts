@@ -22,7 +22,7 @@ import {
   buildPageSchema,
   pageQuery,
   proof,
-  queryInteger,
+  integerQuerySchema,
   revision,
   snapshotId,
   store,
@@ -301,7 +301,7 @@ export const listClusters = defineRoute({
   role: 'viewer',
   query: z.strictObject({
     ...pageQuery,
-    limit: queryInteger(1, MAX_CLUSTER_PAGE_SIZE, 50),
+    limit: integerQuerySchema(1, MAX_CLUSTER_PAGE_SIZE, 50),
     store: store.optional(),
     label: labelFilter.optional(),
   }),

@@ -1,7 +1,16 @@
 import { eventSchemas, type EventType } from '@etcd-kloset/jobs/internal';
 import { WEBHOOK_FORMATS } from '@etcd-kloset/platform';
 import * as z from 'zod';
-import { cluster, count, failure, labels, buildPageSchema, pageQuery, queryList, time } from '../common.ts';
+import {
+  cluster,
+  count,
+  failure,
+  labels,
+  buildPageSchema,
+  pageQuery,
+  repeatableQuerySchema,
+  time,
+} from '../common.ts';
 import { defineRoute } from '../route.ts';
 
 const EVENT_TYPES = Object.keys(eventSchemas) as [EventType, ...EventType[]];
@@ -54,7 +63,7 @@ export const streamEvents = defineRoute({
     'last-event-id': eventId
       .optional()
       .meta({ description: 'Like the `Last-Event-ID` header, for clients that cannot set it.' }),
-    type: queryList(z.enum(EVENT_TYPES), EVENT_TYPES.length)
+    type: repeatableQuerySchema(z.enum(EVENT_TYPES), EVENT_TYPES.length)
       .optional()
       .meta({ description: 'Only of this type; may be given several times.' }),
     cluster: cluster.optional(),

@@ -9,9 +9,9 @@ import {
   cluster,
   count,
   LATEST,
-  optionalInteger,
-  optionalTime,
-  queryBoolean,
+  optionalIntegerSchema,
+  optionalTimeSchema,
+  booleanQuerySchema,
   store,
   time,
   snapshotParams,
@@ -169,7 +169,7 @@ const timelineSchema = z
   .meta({ id: 'Timeline' });
 export type TimelineView = z.infer<typeof timelineSchema>;
 
-const since = optionalTime().meta({ description: 'The start of the period. Default: `24h ago`.' });
+const since = optionalTimeSchema().meta({ description: 'The start of the period. Default: `24h ago`.' });
 
 export const readTimeline = defineRoute({
   method: 'get',
@@ -213,8 +213,8 @@ export const resolveRestorePoint = defineRoute({
     snapshot: snapshotParams.shape.snapshot
       .optional()
       .meta({ description: `A snapshot id. Default: \`${LATEST}\`.` }),
-    revision: optionalInteger().meta({ description: 'Default: the revision of the snapshot.' }),
-    time: optionalTime().meta({
+    revision: optionalIntegerSchema().meta({ description: 'Default: the revision of the snapshot.' }),
+    time: optionalTimeSchema().meta({
       description: 'An alternative to `revision`. `now` is the newest stored write.',
     }),
   }),
@@ -275,17 +275,17 @@ export const searchDeleted = defineRoute({
   query: z.strictObject({
     store: snapshotScope.store,
     since,
-    until: optionalTime().meta({ description: 'The end of the period. Default: now.' }),
+    until: optionalTimeSchema().meta({ description: 'The end of the period. Default: now.' }),
     search: z
       .string()
       .max(1000)
       .optional()
       .meta({ description: 'Words that must all occur in the key: a name, a namespace or a kind.' }),
-    routine: queryBoolean().meta({
+    routine: booleanQuerySchema().meta({
       description:
         'Include the kinds that Kubernetes deletes all the time, such as events, leases, pods and jobs. The pods, jobs and replica sets of a deleted namespace are always included.',
     }),
-    recreated: queryBoolean().meta({ description: 'Include the keys that exist again.' }),
+    recreated: booleanQuerySchema().meta({ description: 'Include the keys that exist again.' }),
   }),
   answers: { 200: { description: 'The deleted keys.', schema: deletedSchema } },
   problems: READ_PROBLEMS,

@@ -6,11 +6,11 @@ import {
   restorePointHeaders,
   RESTORE_POINT_ERRORS,
   snapshotParams,
-  optionalInteger,
-  optionalTime,
+  optionalIntegerSchema,
+  optionalTimeSchema,
   pageQuery,
-  queryList,
-  queryBoolean,
+  repeatableQuerySchema,
+  booleanQuerySchema,
   revision,
   snapshotId,
   store,
@@ -165,18 +165,18 @@ const LOOK = [
 ] as const;
 const READ_PROBLEMS = [...LOOK, 'redis.full'] as const;
 
-const atRevision = optionalInteger().meta({
+const atRevision = optionalIntegerSchema().meta({
   description:
     'The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision.',
 });
-const atTime = optionalTime().meta({
+const atTime = optionalTimeSchema().meta({
   description:
     'The point in time to read, instead of `revision`. `latest` then means the first snapshot that covers this time, or else the last one before it. `X-Kloset-Moment` reports how exact the match is.',
 });
-const includeRecreated = queryBoolean().meta({
+const includeRecreated = booleanQuerySchema().meta({
   description: 'Includes objects that controllers recreate, such as the ReplicaSets and Pods of Deployments.',
 });
-const showSecrets = queryBoolean().meta({
+const showSecrets = booleanQuerySchema().meta({
   description: 'Includes the values of Secrets, which are otherwise masked. The API key needs `showSecrets`.',
 });
 const cursor = z
@@ -188,7 +188,7 @@ const cursor = z
 /** A percent-encoded key must fit into the request's header limit. No Kubernetes key is longer. */
 const LONGEST_KEY = 1000;
 const MOST_CHOSEN = 500;
-const base64 = queryBoolean().meta({
+const base64 = booleanQuerySchema().meta({
   description: 'The key or prefix is base64-encoded, for bytes that are not valid UTF-8.',
 });
 const oneKey = {
@@ -235,7 +235,7 @@ export const listSnapshotLevels = defineRoute({
     cursor,
     ...snapshotScope,
     ...prefixFields,
-    recursive: queryBoolean().meta({ description: 'Lists every key instead of one level.' }),
+    recursive: booleanQuerySchema().meta({ description: 'Lists every key instead of one level.' }),
     contains: z
       .string()
       .min(1)
@@ -338,7 +338,7 @@ export const readManifests = defineRoute({
   params: snapshotParams,
   query: z.strictObject({
     ...snapshotScope,
-    key: queryList(z.string().min(1).max(LONGEST_KEY), MOST_CHOSEN)
+    key: repeatableQuerySchema(z.string().min(1).max(LONGEST_KEY), MOST_CHOSEN)
       .min(1)
       .meta({
         description: 'An etcd key. A key that ends with a slash selects all keys under it.',
@@ -399,25 +399,25 @@ export const diffSnapshots = defineRoute({
       description:
         'The snapshot with the old state, from any cluster that the API key may see. Default: the same snapshot.',
     }),
-    beforeRevision: optionalInteger().meta({
+    beforeRevision: optionalIntegerSchema().meta({
       description:
         'The revision with the old state. Default: the last revision of another snapshot, or the first revision of the same one.',
     }),
-    beforeTime: optionalTime().meta({
+    beforeTime: optionalTimeSchema().meta({
       description: 'The time of the old state, instead of `beforeRevision`.',
     }),
     revision: atRevision,
     time: atTime,
     ...prefixFields,
     namespace,
-    noise: queryBoolean().meta({
+    noise: booleanQuerySchema().meta({
       description: 'Includes events, leases, heartbeats and similar constant changes.',
     }),
     as: z
       .enum(['object', 'yaml'])
       .default('object')
       .meta({ description: '`yaml` returns objects as YAML text, without fields that change constantly.' }),
-    keysOnly: queryBoolean().meta({
+    keysOnly: booleanQuerySchema().meta({
       description: 'Omits `before` and `after`. No values are returned, so no audit event is emitted.',
     }),
     showSecrets,

@@ -9,8 +9,8 @@ import {
   storeParams,
   restorePointHeaders,
   RESTORE_POINT_ERRORS,
-  optionalInteger,
-  optionalTime,
+  optionalIntegerSchema,
+  optionalTimeSchema,
   snapshotId,
   store,
   STORE_UNAVAILABLE,
@@ -165,8 +165,10 @@ export const drillCluster = defineRoute({
   params: clusterParams,
   query: z.strictObject({
     store: store.optional().meta({ description: 'Default: the cluster’s own store.' }),
-    revision: optionalInteger().meta({ description: 'Any revision that the cluster’s `/moments` lists.' }),
-    time: optionalTime().meta({
+    revision: optionalIntegerSchema().meta({
+      description: 'Any revision that the cluster’s `/moments` lists.',
+    }),
+    time: optionalTimeSchema().meta({
       description:
         'A point in time, instead of `revision`. If the change log does not cover it, the API needs the owner key.',
     }),

@@ -4,10 +4,10 @@ import * as z from 'zod';
 import {
   cluster,
   snapshotParams,
-  optionalInteger,
-  optionalTime,
+  optionalIntegerSchema,
+  optionalTimeSchema,
   proof,
-  queryBoolean,
+  booleanQuerySchema,
   revision,
   snapshotId,
   store,
@@ -132,10 +132,10 @@ export const readRecovery = defineRoute({
           'The host to restore first, by member name or address. It can be a new host. Default: the host that the snapshot was taken from.',
         examples: ['10.0.0.1'],
       }),
-    revision: optionalInteger().meta({
+    revision: optionalIntegerSchema().meta({
       description: 'The revision to restore, from the snapshot or the change log after it.',
     }),
-    time: optionalTime().meta({
+    time: optionalTimeSchema().meta({
       description:
         'Restores the state at this time, instead of `revision`; `now` is the newest stored write. If only the owner key can resolve the time, the commands contain `--time`, and `revision` in the answer is that of the snapshot.',
     }),
@@ -186,15 +186,15 @@ export const readLookCommands = defineRoute({
         examples: ['/registry/deployments/shop/web', 'deployment/web'],
       }),
     prefix: z.string().max(LONGEST_KEY).optional().meta({ description: 'Only keys with this prefix.' }),
-    base64: queryBoolean().meta({ description: 'Key and prefix are given in base64.' }),
+    base64: booleanQuerySchema().meta({ description: 'Key and prefix are given in base64.' }),
     namespace: z.string().min(1).max(63).optional().meta({ description: 'A Kubernetes namespace.' }),
-    revision: optionalInteger().meta({ description: 'The revision to read.' }),
-    time: optionalTime().meta({ description: 'The point in time to read, instead of `revision`.' }),
+    revision: optionalIntegerSchema().meta({ description: 'The revision to read.' }),
+    time: optionalTimeSchema().meta({ description: 'The point in time to read, instead of `revision`.' }),
     before: snapshotId
       .optional()
       .meta({ description: 'The snapshot with the old state. Default: the same snapshot.' }),
-    beforeRevision: optionalInteger().meta({ description: 'The revision with the old state.' }),
-    beforeTime: optionalTime().meta({
+    beforeRevision: optionalIntegerSchema().meta({ description: 'The revision with the old state.' }),
+    beforeTime: optionalTimeSchema().meta({
       description: 'The time of the old state, instead of `beforeRevision`.',
     }),
   }),

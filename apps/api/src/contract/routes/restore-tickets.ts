@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import {
   cluster,
-  optionalInteger,
-  optionalTime,
+  optionalIntegerSchema,
+  optionalTimeSchema,
   RESTORE_POINT_ERRORS,
   revision,
   snapshotId,
@@ -106,8 +106,8 @@ export const readRestorePlan = defineRoute({
   params: snapshotParams,
   query: z.strictObject({
     ...snapshotScope,
-    revision: optionalInteger().meta({ description: 'The revision to restore.' }),
-    time: optionalTime().meta({ description: 'The point in time to restore, instead of `revision`.' }),
+    revision: optionalIntegerSchema().meta({ description: 'The revision to restore.' }),
+    time: optionalTimeSchema().meta({ description: 'The point in time to restore, instead of `revision`.' }),
     prefix,
     into: cluster
       .optional()
@@ -120,7 +120,7 @@ export const readRestorePlan = defineRoute({
       description:
         'Whether to plan a revision bump always, as a RestoreRun does (the default), or only for Kubernetes, as `restore` and `recover` do.',
     }),
-    aboveRevision: optionalInteger().meta({
+    aboveRevision: optionalIntegerSchema().meta({
       description: 'A revision that the cluster has reached, although the store may not know of it.',
     }),
   }),

@@ -15,16 +15,16 @@ import {
 } from '../common.ts';
 import { defineRoute } from '../route.ts';
 
-const number = z.number().int().min(-1).optional();
+const keepCountSchema = z.number().int().min(-1).optional();
 
 export const retentionRulesSchema = z
   .object({
-    keepLast: number,
-    keepHourly: number,
-    keepDaily: number,
-    keepWeekly: number,
-    keepMonthly: number,
-    keepYearly: number,
+    keepLast: keepCountSchema,
+    keepHourly: keepCountSchema,
+    keepDaily: keepCountSchema,
+    keepWeekly: keepCountSchema,
+    keepMonthly: keepCountSchema,
+    keepYearly: keepCountSchema,
     keepWithin: z.string().optional(),
     timeZone: z.string().optional(),
   })
@@ -86,8 +86,8 @@ const orderSchema = z
 export type OrderView = z.infer<typeof orderSchema>;
 
 const tag = 'Retention';
-const inStore = store.optional().meta({ description: 'Default: the cluster’s own store.' });
-const orders = {
+const storeParameter = store.optional().meta({ description: 'Default: the cluster’s own store.' });
+const orderResponses = {
   200: { description: 'The change was applied.', schema: orderSchema },
   202: { description: 'The change is queued for the `store-keeper` service.', schema: orderSchema },
 };
@@ -110,7 +110,7 @@ export const previewRetention = defineRoute({
     'Evaluates the cluster’s retention policy without changing anything, and lists the snapshots newest first. The `store-keeper` removes the other snapshots in its next prune.',
   role: 'viewer',
   params: clusterParams,
-  query: z.strictObject({ ...pageQuery, store: inStore }),
+  query: z.strictObject({ ...pageQuery, store: storeParameter }),
   answers: { 200: { description: 'One page of its snapshots.', schema: retentionPage } },
   problems: ['cluster.unknown', 'store.unknown', 'redis.unreachable', 'storage.unreachable', 'store.hangs'],
 });
@@ -124,9 +124,9 @@ export const acceptRetention = defineRoute({
     'Retention stops if most keys disappear or if far more snapshots arrive than are scheduled, so that bad snapshots cannot push out good ones. This confirms that the snapshots are legitimate.',
   role: 'admin',
   params: clusterParams,
-  query: z.strictObject({ store: inStore }),
+  query: z.strictObject({ store: storeParameter }),
   body: { schema: acceptRequestSchema, example: { snapshot: '20261124t193145123z-9f86d081' } },
-  answers: orders,
+  answers: orderResponses,
   problems: ['cluster.unknown', 'store.unknown', ...ORDER_PROBLEMS],
 });
 
@@ -141,7 +141,7 @@ export const pinSnapshot = defineRoute({
   params: snapshotParams,
   query: z.strictObject(scopeFields),
   body: { schema: pinRequestSchema, optional: true, example: { until: '2027-12-31T00:00:00Z' } },
-  answers: orders,
+  answers: orderResponses,
   problems: ORDER_PROBLEMS,
 });
 
@@ -153,6 +153,6 @@ export const unpinSnapshot = defineRoute({
   role: 'admin',
   params: snapshotParams,
   query: z.strictObject(scopeFields),
-  answers: orders,
+  answers: orderResponses,
   problems: ORDER_PROBLEMS,
 });

@@ -51,7 +51,7 @@ export const previewSchedule = defineRoute({
   problems: [],
 });
 
-const change = {
+const pauseResumeRouteFields = {
   method: 'post',
   tag: 'Schedules',
   role: 'operator',
@@ -71,11 +71,11 @@ export const pauseSchedule = defineRoute({
   path: '/v1/clusters/{cluster}/schedule/pause',
   summary: 'Pause a cluster’s schedule',
   description: 'The pause is saved in the cluster’s definition, so it survives a restart.',
-  ...change,
+  ...pauseResumeRouteFields,
 });
 
 export const resumeSchedule = defineRoute({
   path: '/v1/clusters/{cluster}/schedule/resume',
   summary: 'Resume a cluster’s schedule',
-  ...change,
+  ...pauseResumeRouteFields,
 });

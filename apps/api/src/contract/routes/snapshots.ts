@@ -10,8 +10,8 @@ import {
   restorePointHeaders,
   RESTORE_POINT_ERRORS,
   snapshotParams,
-  optionalInteger,
-  optionalTime,
+  optionalIntegerSchema,
+  optionalTimeSchema,
   buildPageSchema,
   pageQuery,
   proof,
@@ -291,11 +291,11 @@ export const downloadSnapshot = defineRoute({
   params: snapshotParams,
   query: z.strictObject({
     ...snapshotScope,
-    revision: optionalInteger().meta({
+    revision: optionalIntegerSchema().meta({
       description:
         'The revision to restore, from the snapshot or the change log after it. Users, roles and alarms have no history and come from the snapshot. A lease that has expired since is recreated for an hour. Default: the snapshot’s last revision.',
     }),
-    time: optionalTime().meta({
+    time: optionalTimeSchema().meta({
       description:
         'The point in time to restore, instead of `revision`. `latest` then means the first snapshot that covers this time, or else the last one before it.',
     }),
@@ -304,7 +304,7 @@ export const downloadSnapshot = defineRoute({
         'Only keys with this prefix, such as `/tenant-a/`, for a separate etcd. Users and roles are omitted. Default: all keys.',
     }),
     base64: prefixFields.base64,
-    bumpRevision: optionalInteger().meta({
+    bumpRevision: optionalIntegerSchema().meta({
       description:
         'Raises the revision in the file by this amount, and marks all earlier revisions as compacted. Use it for k3s, RKE2 and Talos, whose own restore does not bump the revision. Kubernetes needs 1000000000. By default the file is not bumped, and the command in `X-Kloset-Restore-Command` bumps it if needed.',
     }),

@@ -3,7 +3,7 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Link } from 'wouter';
 import { formatCount } from '../../ui/format.ts';
-import { canBeInManifest, formatKey, isTooLong } from '../../ui/printable.ts';
+import { canBeInManifest, formatKey, isKeyTooLongForApi } from '../../ui/printable.ts';
 import { QueryResult } from '../../ui/query-result.tsx';
 import { Status, type Tone } from '../../ui/status.tsx';
 import { formatValue } from '../keys/format-value.ts';
@@ -159,7 +159,11 @@ function ObjectChange({ change, isSelected, onToggle, comparison }: ObjectChange
         </Text>
       </Group>
       {isOpen &&
-        (isTooLong(change.key) ? <KeyTooLong /> : <ObjectDiff change={change} comparison={comparison} />)}
+        (isKeyTooLongForApi(change.key) ? (
+          <KeyTooLong />
+        ) : (
+          <ObjectDiff change={change} comparison={comparison} />
+        ))}
     </div>
   );
 }

@@ -4,13 +4,13 @@ import { useQuery } from '@tanstack/react-query';
 import { useState, useMemo, useDeferredValue } from 'react';
 import { Redirect } from 'wouter';
 import { api, queries } from '../../api/client.ts';
-import { useFilters } from '../../ui/filters.tsx';
+import { useUrlFilters } from '../../ui/filters.tsx';
 import { formatCount } from '../../ui/format.ts';
 import { navigate } from '../../ui/hash-location.ts';
 import { canBeInManifest } from '../../ui/printable.ts';
 import { QueryResult, Empty } from '../../ui/query-result.tsx';
 import { CliCommands } from '../cli-commands.tsx';
-import { PointPicker, PointSummary } from '../point-picker.tsx';
+import { PointPicker, RestorePointSummary } from '../point-picker.tsx';
 import { SelectionBar } from '../restore-dialog.tsx';
 import {
   type PointChoice,
@@ -18,7 +18,7 @@ import {
   type ResolvedPoint,
   restorePointQuery,
   parsePointChoice,
-  comparePath,
+  buildComparePagePath,
   snapshotQuery,
   useStorePermissions,
 } from '../restore-point.ts';
@@ -35,15 +35,15 @@ interface ChangesViewProps {
 
 /** Compares two restore points. By default, the earlier one is the last snapshot before the later one. */
 export default function ChangesView({ cluster, store, choice }: ChangesViewProps) {
-  const { get, set } = useFilters();
+  const { get, set } = useUrlFilters();
   const toPointQuery = useQuery(restorePointQuery(cluster, store, choice));
-  const isDefault = get('before') + get('beforeTime') + get('beforeRevision') === '';
+  const usesDefaultFromPoint = get('before') + get('beforeTime') + get('beforeRevision') === '';
   const previousPointQuery = useQuery({
     queryKey: ['snapshots', 'before', cluster, store, toPointQuery.data],
-    queryFn: () => findPreviousSnapshot(toPointQuery.data!),
-    enabled: isDefault && toPointQuery.data !== undefined,
+    queryFn: () => findDefaultComparisonStart(toPointQuery.data!),
+    enabled: usesDefaultFromPoint && toPointQuery.data !== undefined,
   });
-  const chosenPoint = isDefault
+  const chosenPoint = usesDefaultFromPoint
     ? undefined
     : parsePointChoice(get('before') || 'latest', get('beforeTime'), get('beforeRevision'));
   const fromChoice = chosenPoint ?? previousPointQuery.data;
@@ -52,15 +52,15 @@ export default function ChangesView({ cluster, store, choice }: ChangesViewProps
     enabled: fromChoice !== undefined,
   });
   const clusterLocation = { cluster, store };
-  const isBackwards =
+  const isFromLaterThanTo =
     fromChoice !== undefined &&
     fromPointQuery.data !== undefined &&
     toPointQuery.data !== undefined &&
-    isLater(fromPointQuery.data, toPointQuery.data);
-  const noise = get('noise') === 'true';
+    isLaterRestorePoint(fromPointQuery.data, toPointQuery.data);
+  const includesNoise = get('noise') === 'true';
   // A start after the end would show deletions as creations. Move the end to the newest stored write instead.
-  if (isBackwards && choice.time !== 'now')
-    return <Redirect replace to={comparePath(clusterLocation, chosenPoint, NEWEST_WRITE)} />;
+  if (isFromLaterThanTo && choice.time !== 'now')
+    return <Redirect replace to={buildComparePagePath(clusterLocation, chosenPoint, NEWEST_WRITE)} />;
   return (
     <Stack gap="md">
       <Group gap="lg" align="start">
@@ -69,18 +69,18 @@ export default function ChangesView({ cluster, store, choice }: ChangesViewProps
             label="From"
             {...clusterLocation}
             value={fromChoice}
-            onChange={(next) => navigate(comparePath(clusterLocation, next, choice))}
+            onChange={(next) => navigate(buildComparePagePath(clusterLocation, next, choice))}
           />
         )}
         <PointPicker
           label="To"
           {...clusterLocation}
           value={choice}
-          onChange={(next) => navigate(comparePath(clusterLocation, chosenPoint, next))}
+          onChange={(next) => navigate(buildComparePagePath(clusterLocation, chosenPoint, next))}
         />
         <Switch
           label="Include events, leases and heartbeats"
-          checked={noise}
+          checked={includesNoise}
           onChange={(event) => set({ noise: event.currentTarget.checked ? 'true' : null })}
           mt={{ sm: 32 }}
         />
@@ -94,16 +94,16 @@ export default function ChangesView({ cluster, store, choice }: ChangesViewProps
               {(earlierPoint) => (
                 <>
                   <Text size="sm" component="div">
-                    Changes since <PointSummary point={earlierPoint} />
+                    Changes since <RestorePointSummary point={earlierPoint} />
                   </Text>
-                  {isBackwards ? (
+                  {isFromLaterThanTo ? (
                     <Empty title="No changes are stored after the “From” time">
                       Choose an earlier time, or reload the page.
                     </Empty>
                   ) : (
-                    <Changes
-                      key={JSON.stringify([earlierPoint, laterPoint, noise])}
-                      comparison={{ from: earlierPoint, to: laterPoint, noise }}
+                    <ComparisonResult
+                      key={JSON.stringify([earlierPoint, laterPoint, includesNoise])}
+                      comparison={{ from: earlierPoint, to: laterPoint, noise: includesNoise }}
                     />
                   )}
                 </>
@@ -117,13 +117,13 @@ export default function ChangesView({ cluster, store, choice }: ChangesViewProps
 }
 
 /** Revisions order the points of one timeline. A rollback reuses revisions, so the times must agree too. */
-function isLater(first: ResolvedPoint, second: ResolvedPoint): boolean {
+function isLaterRestorePoint(first: ResolvedPoint, second: ResolvedPoint): boolean {
   if (first.id === second.id) return first.revision > second.revision;
   return first.revision !== second.revision && Date.parse(first.time) > Date.parse(second.time);
 }
 
 /** Falls back to the oldest revision that the snapshot itself holds, if there is no earlier snapshot. */
-async function findPreviousSnapshot({
+async function findDefaultComparisonStart({
   id,
   cluster,
   store,
@@ -141,7 +141,7 @@ async function findPreviousSnapshot({
     : { snapshot: earlierSnapshot.id };
 }
 
-function Changes({ comparison }: { readonly comparison: Comparison }) {
+function ComparisonResult({ comparison }: { readonly comparison: Comparison }) {
   const { from, to } = comparison;
   const { canBrowse } = useStorePermissions(to);
   const changes = useQuery({

@@ -31,7 +31,7 @@ export interface Line {
 }
 
 export function parseChange(line: Line): Change {
-  const { change, group, resource, namespace, name, lookAfter } = line;
+  const { change, group, resource, namespace, name, lookAfter: externalStateNote } = line;
   const key = toKey(line.key, line.keyBase64);
   return {
     change: change!,
@@ -39,7 +39,7 @@ export function parseChange(line: Line): Change {
     kind: formatResource(resource, group),
     namespace: namespace ?? '',
     name: name ?? '',
-    lookAfter: lookAfter ?? undefined,
+    lookAfter: externalStateNote ?? undefined,
   };
 }
 

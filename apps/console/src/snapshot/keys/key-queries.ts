@@ -47,7 +47,8 @@ export function toVersionRestorePoint(point: RestorePoint, version: KeyVersion |
 }
 
 /** The time is an upper bound: without a change log, it is the time of the first snapshot that has the version. */
-export function formatVersion({ time, deleted, back, revision }: KeyVersion): string {
-  const label = deleted === true ? 'Deleted' : `Revision ${revision}${back === true ? ' (restored)' : ''}`;
+export function formatVersion({ time, deleted, back: wasRestored, revision }: KeyVersion): string {
+  const label =
+    deleted === true ? 'Deleted' : `Revision ${revision}${wasRestored === true ? ' (restored)' : ''}`;
   return `${label}, at or before ${formatTime(time)}`;
 }

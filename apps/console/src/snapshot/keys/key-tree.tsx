@@ -21,7 +21,7 @@ interface KeyTreeProps {
   readonly onOpen: (key: Key) => void;
 }
 
-export function KeyTree({ point, range, shown, selected, onSelect, onOpen }: KeyTreeProps) {
+export function KeyTree({ point, range, shown: openKey, selected, onSelect, onOpen }: KeyTreeProps) {
   const { root, data, open, loadMore } = useKeyTree(point, range);
   const [failure, setFailure] = useState<unknown>();
   const tree = useTree({
@@ -73,7 +73,7 @@ export function KeyTree({ point, range, shown, selected, onSelect, onOpen }: Key
                 <div
                   {...elementProps}
                   className={`${elementProps.className} tree-line`}
-                  data-shown={(node.nodeProps as TreeLine).key.text === shown || undefined}
+                  data-shown={(node.nodeProps as TreeLine).key.text === openKey || undefined}
                   onClick={(event) => {
                     elementProps.onClick(event);
                     activateNode(node);
@@ -113,7 +113,14 @@ interface LineProps {
   readonly onToggle: (isOn: boolean) => void;
 }
 
-function KeyTreeRow({ node, isExpanded, isLoading, isSelected, isCovered, onToggle }: LineProps) {
+function KeyTreeRow({
+  node,
+  isExpanded,
+  isLoading,
+  isSelected,
+  isCovered: isInSelectedFolder,
+  onToggle,
+}: LineProps) {
   const { is: lineKind, key, keys, size, share } = node.nodeProps as TreeLine;
   if (lineKind === 'more') return <span className="tree-more">{node.label}</span>;
   return (
@@ -125,8 +132,8 @@ function KeyTreeRow({ node, isExpanded, isLoading, isSelected, isCovered, onTogg
         size="xs"
         tabIndex={-1}
         aria-label={`Select ${node.label as string}`}
-        checked={isSelected || isCovered}
-        disabled={!canBeInManifest(key) || (isCovered && !isSelected)}
+        checked={isSelected || isInSelectedFolder}
+        disabled={!canBeInManifest(key) || (isInSelectedFolder && !isSelected)}
         onClick={(event) => event.stopPropagation()}
         onChange={(event) => onToggle(event.currentTarget.checked)}
       />

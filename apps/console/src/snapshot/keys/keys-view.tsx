@@ -2,7 +2,7 @@ import { Group, Anchor, Text, TextInput } from '@mantine/core';
 import { useDebouncedValue } from '@mantine/hooks';
 import { useState } from 'react';
 import { Link } from 'wouter';
-import { useFilters } from '../../ui/filters.tsx';
+import { useUrlFilters } from '../../ui/filters.tsx';
 import { formatKey } from '../../ui/printable.ts';
 import { CliCommands } from '../cli-commands.tsx';
 import { SelectionBar } from '../restore-dialog.tsx';
@@ -13,7 +13,7 @@ import { ObjectView } from './object-view.tsx';
 /** The key tree at a restore point, with the open object beside it. */
 export default function KeysView({ point }: { readonly point: RestorePoint }) {
   const { canBrowse } = useStorePermissions(point);
-  const { get, set } = useFilters();
+  const { get, set } = useUrlFilters();
   const [prefix, key, base64] = [get('prefix'), get('key'), get('base64') === 'true'];
   const [search, setSearch] = useState(get('search'));
   const [term] = useDebouncedValue(search.trim(), 300);

@@ -3,7 +3,7 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { ErrorAlert } from '../../ui/error-alert.tsx';
 import { formatBytes, formatCount } from '../../ui/format.ts';
-import { type Key, formatKey, isTooLong } from '../../ui/printable.ts';
+import { type Key, formatKey, isKeyTooLongForApi } from '../../ui/printable.ts';
 import { QueryResult } from '../../ui/query-result.tsx';
 import { KeyTooLong } from './key-too-long.tsx';
 import { RestoreDialog } from '../restore-dialog.tsx';
@@ -38,12 +38,16 @@ export function ObjectView({ onClose, ...props }: ObjectViewProps) {
           Close
         </Button>
       </Group>
-      {isTooLong(props.objectKey) ? <KeyTooLong /> : <Versions {...props} />}
+      {isKeyTooLongForApi(props.objectKey) ? <KeyTooLong /> : <KeyValueAndHistory {...props} />}
     </Stack>
   );
 }
 
-function Versions({ point, objectKey: key, withHistory = false }: Omit<ObjectViewProps, 'onClose'>) {
+function KeyValueAndHistory({
+  point,
+  objectKey: key,
+  withHistory = false,
+}: Omit<ObjectViewProps, 'onClose'>) {
   const [showsHistory, setShowsHistory] = useState(withHistory);
   const [selectedVersion, setSelected] = useState<KeyVersion>();
   const [showsDiff, setShowsDiff] = useState(false);

@@ -31,7 +31,7 @@ export function buildTreeNodes(
     const isKey = 'version' in level;
     const key = isKey ? toKey(level.key, level.keyBase64) : toKey(level.prefix, level.prefixBase64);
     const { text, base64 } = key;
-    const isInside = !base64 && text.length > prefix.length && text.startsWith(prefix);
+    const isBelowPrefix = !base64 && text.length > prefix.length && text.startsWith(prefix);
     const line: TreeLine = {
       key,
       is: isKey ? 'key' : 'folder',
@@ -41,10 +41,12 @@ export function buildTreeNodes(
     };
     return {
       value: base64 ? `\0${text}` : text,
-      label: formatKey(isInside ? { text: text.slice(prefix.length), base64 } : key),
+      label: formatKey(isBelowPrefix ? { text: text.slice(prefix.length), base64 } : key),
       nodeProps: line,
       ...(!isKey && { hasChildren: !base64 }),
-      ...(!isKey && isInside && text in loadedFolders && { children: buildTreeNodes(loadedFolders, text) }),
+      ...(!isKey &&
+        isBelowPrefix &&
+        text in loadedFolders && { children: buildTreeNodes(loadedFolders, text) }),
     };
   });
   if (nextCursor === undefined) return nodes;

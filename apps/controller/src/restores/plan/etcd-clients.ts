@@ -2,7 +2,7 @@ import { hasLabels } from '@etcd-kloset/platform';
 import { type KubeRequests } from '../../kube/kube-client.ts';
 import { buildObjectPath, type Service, type StatefulSet, type Workload } from '../../kube/workloads.ts';
 import { type RestoreSpec, type Scalable } from '../../resources/restore-run.ts';
-import { findWorkloads } from '../../products/product-steps.ts';
+import { readWorkloadReplicas } from '../../products/product-steps.ts';
 import { unsupportedFailure } from '../../restore-failure.ts';
 
 /** Returns a test for whether an endpoint addresses the StatefulSet, through a Service or the name of a pod. */
@@ -11,17 +11,17 @@ export function createEndpointMatcher(
   services: readonly Service[],
 ): (endpoint: string) => boolean {
   const labels = set.spec.template.metadata?.labels ?? {};
-  const names = services
+  const serviceNames = services
     .filter(({ spec }) => spec.selector !== undefined && hasLabels(labels, spec.selector))
     .map(({ metadata }) => metadata.name);
-  const pod = `${set.metadata.name.replaceAll('.', '\\.')}-\\d+\\.`;
-  const host = `(${pod})?(${names.join('|')})(\\.${set.metadata.namespace!}(\\.svc[\\w.-]*)?)?`;
-  const pattern = new RegExp(`^(https?://)?${host}:\\d+/?$`);
-  return (endpoint) => names.length > 0 && pattern.test(endpoint);
+  const podPattern = `${set.metadata.name.replaceAll('.', '\\.')}-\\d+\\.`;
+  const hostPattern = `(${podPattern})?(${serviceNames.join('|')})(\\.${set.metadata.namespace!}(\\.svc[\\w.-]*)?)?`;
+  const pattern = new RegExp(`^(https?://)?${hostPattern}:\\d+/?$`);
+  return (endpoint) => serviceNames.length > 0 && pattern.test(endpoint);
 }
 
 /** Finds the Deployments and StatefulSets of the namespace whose command line or variables name this etcd. */
-export async function findEtcdClients(
+export async function findEtcdClientWorkloads(
   kube: KubeRequests,
   set: StatefulSet,
   isOwnEndpoint: (endpoint: string) => boolean,
@@ -45,12 +45,12 @@ export async function findEtcdClients(
 }
 
 /** @throws RestoreFailure if one of the listed workloads does not exist */
-export async function readListedClients(
+export async function readListedClientWorkloads(
   kube: KubeRequests,
   namespace: string,
   listedClients: NonNullable<RestoreSpec['into']['clients']>,
 ): Promise<Scalable[]> {
-  const workloads = await findWorkloads(
+  const workloads = await readWorkloadReplicas(
     kube,
     listedClients.map((each) => ({ ...each, namespace })),
   );

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { findEtcdContainer, isUnresolved } from '@etcd-kloset/hosts';
+import { findEtcdContainer, hasUnresolvedExpansion } from '@etcd-kloset/hosts';
 import { type Claim, type Container, listPodNames, type StatefulSet } from '../../kube/workloads.ts';
 import { type RestoreSpec } from '../../resources/restore-run.ts';
 import { unsupportedFailure } from '../../restore-failure.ts';
@@ -29,7 +29,7 @@ export function listEtcdMembers(set: StatefulSet, overrides: Overrides): EtcdMem
       `The StatefulSet ${set.metadata.name} has no replicas. Scale it to the number of members; its pods need not be healthy.`,
     );
   }
-  const members = listPodNames(set).map((pod) => describeMember(set, pod, overrides));
+  const members = listPodNames(set).map((podName) => readMemberFromTemplate(set, podName, overrides));
   const isUnique = (values: readonly string[]): boolean => new Set(values).size === values.length;
   if (!isUnique(members.map(({ name }) => name)) || !isUnique(members.flatMap(({ peerUrls }) => peerUrls)))
     throw unsupportedFailure(
@@ -38,8 +38,10 @@ export function listEtcdMembers(set: StatefulSet, overrides: Overrides): EtcdMem
   return members;
 }
 
-function describeMember(set: StatefulSet, pod: string, overrides: Overrides): EtcdMember {
-  const containers = set.spec.template.spec.containers.map((each) => withPodFields(each, set, pod));
+function readMemberFromTemplate(set: StatefulSet, podName: string, overrides: Overrides): EtcdMember {
+  const containers = set.spec.template.spec.containers.map((each) =>
+    resolvePodFieldEnvVars(each, set, podName),
+  );
   const etcdContainer = findEtcdContainer({ spec: { containers } });
   if (etcdContainer === undefined)
     throw unsupportedFailure(`No container of the StatefulSet ${set.metadata.name} runs etcd.`);
@@ -50,10 +52,10 @@ function describeMember(set: StatefulSet, pod: string, overrides: Overrides): Et
   // A configuration file overrides all flags, and its content is unknown.
   const readFlag = (flag: string): string | undefined => {
     const value = settings.has('config-file') ? undefined : settings.get(flag);
-    return value === undefined || isUnresolved(value) ? undefined : value;
+    return value === undefined || hasUnresolvedExpansion(value) ? undefined : value;
   };
   const requireSetting = (flag: string, field: keyof Overrides): string => {
-    const value = overrides[field]?.replaceAll('$(POD_NAME)', pod) ?? readFlag(flag);
+    const value = overrides[field]?.replaceAll('$(POD_NAME)', podName) ?? readFlag(flag);
     if (value !== undefined) return value;
     throw unsupportedFailure(
       `The pod template does not show etcd's --${flag}. Give its value in into.${field}.`,
@@ -61,48 +63,48 @@ function describeMember(set: StatefulSet, pod: string, overrides: Overrides): Et
   };
   const peerUrls = requireSetting('initial-advertise-peer-urls', 'peerUrl').split(',');
   return {
-    pod,
+    pod: podName,
     container,
     peerUrls,
-    name: readFlag('name') ?? pod,
+    name: readFlag('name') ?? podName,
     clientUrl: chooseClientUrl(
       set,
-      pod,
+      podName,
       readFlag('advertise-client-urls'),
       settings.get('listen-client-urls') ?? peerUrls[0]!.replace(/:\d+$/, ''),
     ),
-    ...locateDataDir(set, container, requireSetting('data-dir', 'dataDir'), pod),
+    ...locateDataDir(set, container, requireSetting('data-dir', 'dataDir'), podName),
   };
 }
 
 /** Fills in the variables whose values follow from the pod's name. */
-function withPodFields(container: Container, { metadata }: StatefulSet, pod: string): Container {
+function resolvePodFieldEnvVars(container: Container, { metadata }: StatefulSet, podName: string): Container {
   const fields: Readonly<Record<string, string | undefined>> = {
-    'metadata.name': pod,
+    'metadata.name': podName,
     'metadata.namespace': metadata.namespace,
-    "metadata.labels['statefulset.kubernetes.io/pod-name']": pod,
-    "metadata.labels['apps.kubernetes.io/pod-index']": pod.slice(metadata.name.length + 1),
+    "metadata.labels['statefulset.kubernetes.io/pod-name']": podName,
+    "metadata.labels['apps.kubernetes.io/pod-index']": podName.slice(metadata.name.length + 1),
   };
   const env = (container.env ?? []).map((entry) => {
     const value = fields[entry.valueFrom?.fieldRef?.fieldPath ?? ''];
     return value === undefined ? entry : { ...entry, value };
   });
-  return { ...container, env: [{ name: 'HOSTNAME', value: pod }, ...env] };
+  return { ...container, env: [{ name: 'HOSTNAME', value: podName }, ...env] };
 }
 
 /** Prefers the advertised URL, which the member's certificate names, if it addresses this very pod. */
-function chooseClientUrl(set: StatefulSet, pod: string, advertised = '', listening: string): string {
-  const ownUrl = advertised.split(',').find((url) => URL.parse(url)?.hostname.startsWith(`${pod}.`));
+function chooseClientUrl(set: StatefulSet, podName: string, advertisedUrls = '', listenUrls: string): string {
+  const ownUrl = advertisedUrls.split(',').find((url) => URL.parse(url)?.hostname.startsWith(`${podName}.`));
   if (ownUrl !== undefined) return ownUrl;
-  const [, scheme = 'http', port = '2379'] = /^(https?):\/\/[^,]*?(?::(\d+))?(?:,|$)/.exec(listening) ?? [];
-  return `${scheme}://${pod}.${set.spec.serviceName ?? ''}.${set.metadata.namespace!}.svc:${port}`;
+  const [, scheme = 'http', port = '2379'] = /^(https?):\/\/[^,]*?(?::(\d+))?(?:,|$)/.exec(listenUrls) ?? [];
+  return `${scheme}://${podName}.${set.spec.serviceName ?? ''}.${set.metadata.namespace!}.svc:${port}`;
 }
 
 function locateDataDir(
   set: StatefulSet,
   { volumeMounts = [], env = [] }: Container,
   dataDir: string,
-  pod: string,
+  podName: string,
 ): Pick<EtcdMember, 'claimTemplate' | 'dataDir'> {
   const getRelativeDataDir = (folder: string): string => path.posix.relative(folder, dataDir);
   const [mount] = volumeMounts
@@ -111,13 +113,13 @@ function locateDataDir(
   const claimTemplate = set.spec.volumeClaimTemplates?.find(({ metadata }) => metadata.name === mount?.name);
   if (mount === undefined || claimTemplate === undefined) {
     throw unsupportedFailure(
-      `The data directory ${dataDir} of ${pod} is not on a volume from volumeClaimTemplates, so there is no volume to replace.`,
+      `The data directory ${dataDir} of ${podName} is not on a volume from volumeClaimTemplates, so there is no volume to replace.`,
     );
   }
   const expandVariable = (matchedText: string, name: string): string =>
     env.findLast((each) => each.name === name)?.value ?? matchedText;
   const subPath = mount.subPath ?? mount.subPathExpr?.replaceAll(/\$\(([\w.-]+)\)/g, expandVariable) ?? '';
-  if (isUnresolved(subPath))
-    throw unsupportedFailure(`The subPathExpr ${subPath} of ${pod} is only known at run time.`);
+  if (hasUnresolvedExpansion(subPath))
+    throw unsupportedFailure(`The subPathExpr ${subPath} of ${podName} is only known at run time.`);
   return { claimTemplate, dataDir: path.posix.join(subPath, getRelativeDataDir(mount.mountPath)) };
 }

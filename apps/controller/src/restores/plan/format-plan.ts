@@ -37,7 +37,7 @@ export function formatPlan(
                 ? ''
                 : `; ${volume} is kept as ${buildSpareClaimName(plan, claim, 'before')}`),
           ]),
-          ['Files', describeFiles(pod)],
+          ['Files', describeFileOwnership(pod)],
         ]),
     ...(users === undefined ? [] : [['Users', users.summary]]),
     ...(changes === undefined
@@ -80,7 +80,7 @@ export function removeApprovalCommand(summary: string): string {
   return summary.slice(0, summary.lastIndexOf(APPROVAL_HEADING));
 }
 
-function describeFiles({ securityContext: { runAsUser } = {} }: Plan['pod']): string {
+function describeFileOwnership({ securityContext: { runAsUser } = {} }: Plan['pod']): string {
   if (runAsUser === undefined) return "private to the pod's fsGroup";
   return runAsUser === 0
     ? 'private to root; if etcd runs as another user, set runAsUser in the StatefulSet'

@@ -4,8 +4,8 @@ import { buildObjectPath, type SecurityContext } from '../../kube/workloads.ts';
 import { type JobPod, type Plan, type RestoreRun } from '../../resources/restore-run.ts';
 import { buildJob, IMAGE_USER } from '../job-manifest.ts';
 import { unsupportedFailure } from '../../restore-failure.ts';
-import { describeTenantJob } from '../steps/tenant-steps.ts';
-import { buildNewClaim, describeFillJob } from '../steps/volume-steps.ts';
+import { buildTenantJobDescription } from '../steps/tenant-steps.ts';
+import { buildNewClaim, buildFillJobDescription } from '../steps/volume-steps.ts';
 import { type RestoreEnvironment } from '../restore-environment.ts';
 import { type InspectedVolumes } from './volumes-destination.ts';
 
@@ -15,7 +15,7 @@ import { type InspectedVolumes } from './volumes-destination.ts';
  *
  * @throws RestoreFailure
  */
-export async function chooseJobPod(
+export async function chooseJobPodSettings(
   { config, kube }: RestoreEnvironment,
   run: RestoreRun,
   draft: Omit<Plan, 'pod'>,
@@ -25,13 +25,15 @@ export async function chooseJobPod(
   const template = inspected.set?.spec.template.spec;
   const { nodeSelector, tolerations, imagePullSecrets, affinity } = template ?? {};
   const members = draft.destination.volumes?.members ?? [];
-  let refusal: unknown;
-  for (const securityContext of listCandidateSecurityContexts(identifyEtcd(inspected))) {
+  let firstDryRunError: unknown;
+  for (const securityContext of listCandidateSecurityContexts(findEtcdSecurityContext(inspected))) {
     const pod = { securityContext, nodeSelector, tolerations, imagePullSecrets, affinity };
     const context = { config, run, plan: { ...draft, pod } };
     const job = buildJob(
       context,
-      members.length === 0 ? describeTenantJob(context, 'check') : describeFillJob(context, 0),
+      members.length === 0
+        ? buildTenantJobDescription(context, 'check')
+        : buildFillJobDescription(context, 0),
     );
     const { metadata, spec } = job.spec.template;
     try {
@@ -40,25 +42,29 @@ export async function chooseJobPod(
         spec,
       });
       await kube.create(`${buildObjectPath('Job', namespace)}?dryRun=All`, job);
-      for (const otherMember of members)
+      for (const plannedMember of members)
         await kube.create(
           `${buildObjectPath('PersistentVolumeClaim', namespace)}?dryRun=All`,
-          buildNewClaim(context.plan, otherMember),
+          buildNewClaim(context.plan, plannedMember),
         );
       return pod;
     } catch (error) {
       if (!(error instanceof KubeApiError) || error.retryable) throw error;
-      refusal ??= error;
+      firstDryRunError ??= error;
     }
   }
-  throw unsupportedFailure(`A dry run of the restore's Jobs failed. ${describeError(refusal)}`);
+  throw unsupportedFailure(`A dry run of the restore's Jobs failed. ${describeError(firstDryRunError)}`);
 }
 
 /**
  * Returns the user and group IDs of the etcd process, or undefined for a tenant restore. A running pod shows the IDs
  * that the platform or the image chose.
  */
-function identifyEtcd({ set, member, pods = [] }: Partial<InspectedVolumes>): SecurityContext | undefined {
+function findEtcdSecurityContext({
+  set,
+  member,
+  pods = [],
+}: Partial<InspectedVolumes>): SecurityContext | undefined {
   if (set === undefined || member === undefined) return undefined;
   const { name } = member.container;
   const declaredContext = { ...set.spec.template.spec.securityContext, ...member.container.securityContext };
@@ -82,8 +88,8 @@ function identifyEtcd({ set, member, pods = [] }: Partial<InspectedVolumes>): Se
  */
 function listCandidateSecurityContexts(etcd: SecurityContext | undefined): SecurityContext[] {
   const { runAsUser, runAsGroup, runAsNonRoot, fsGroup, supplementalGroups, seLinuxOptions } = etcd ?? {};
-  const isUnknown = etcd !== undefined && runAsUser === undefined && fsGroup === undefined;
-  if (isUnknown && runAsNonRoot === true) {
+  const isEtcdUserUnknown = etcd !== undefined && runAsUser === undefined && fsGroup === undefined;
+  if (isEtcdUserUnknown && runAsNonRoot === true) {
     throw unsupportedFailure(
       "etcd's user id is unknown, so it could not read the restored files. Set runAsUser or fsGroup in the StatefulSet's securityContext.",
     );
@@ -91,7 +97,9 @@ function listCandidateSecurityContexts(etcd: SecurityContext | undefined): Secur
   const groups = { fsGroup, supplementalGroups, seLinuxOptions };
   const securityFields = (runAsUser ?? 0) === 0 ? groups : { ...groups, runAsUser, runAsGroup };
   return [
-    ...(isUnknown || runAsUser === 0 ? [{ ...groups, runAsUser: 0, runAsGroup: runAsGroup ?? 0 }] : []),
+    ...(isEtcdUserUnknown || runAsUser === 0
+      ? [{ ...groups, runAsUser: 0, runAsGroup: runAsGroup ?? 0 }]
+      : []),
     // A user other than root needs a group that may write to a new volume.
     ...(fsGroup === undefined ? [{ ...securityFields, fsGroup: runAsGroup ?? IMAGE_USER }] : []),
     securityFields,

@@ -1,5 +1,10 @@
 import { KubeApiError } from '../../errors.ts';
-import { type Container, buildObjectPath, type PodSpec, buildVolumePath } from '../../kube/workloads.ts';
+import {
+  type Container,
+  buildObjectPath,
+  type PodSpec,
+  buildPersistentVolumePath,
+} from '../../kube/workloads.ts';
 import { type Plan } from '../../resources/restore-run.ts';
 import {
   addDataStore,
@@ -103,7 +108,7 @@ describe('the members in a plan', () => {
 
   it('do not include a volume of another namespace that a claim names', async () => {
     const change = (kube: MemoryKube): void => {
-      kube.apply(buildVolumePath('foreign'), {
+      kube.apply(buildPersistentVolumePath('foreign'), {
         spec: { claimRef: { namespace: 'other', name: 'a', uid: 'a' } },
       });
       kube.apply(buildObjectPath('PersistentVolumeClaim', NAMESPACE, 'data-etcd-1'), {

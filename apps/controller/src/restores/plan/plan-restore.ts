@@ -12,18 +12,22 @@ import {
   type RestoreRun,
 } from '../../resources/restore-run.ts';
 import { readCredentials } from '../../secrets/read-secrets.ts';
-import { findOtherOwner, formatInheritAdvice, mayInherit } from '../../targets/backup-ownership.ts';
+import {
+  findForeignSnapshotReason,
+  formatInheritAdvice,
+  mayInheritBackups,
+} from '../../targets/backup-ownership.ts';
 import { buildDeclaration, formatClusterName, parseClusterName } from '../../targets/cluster-declaration.ts';
-import { findRule } from '../../targets/namespace-rules.ts';
+import { requireMatchingRule } from '../../targets/namespace-rules.ts';
 import { type RestoreEnvironment } from '../restore-environment.ts';
 import { notAllowedFailure, unsupportedFailure } from '../../restore-failure.ts';
 import { START_REVISION } from '../steps/volume-steps.ts';
-import { formatList, rehearseStop } from '../steps/workload-steps.ts';
-import { chooseJobPod } from './job-pod.ts';
+import { formatTruncatedList, dryRunPauseAndScaleDown } from '../steps/workload-steps.ts';
+import { chooseJobPodSettings } from './job-pod.ts';
 import { formatPlan } from './format-plan.ts';
-import { chooseUsers, requireAcceptedUsers } from '../choose-users.ts';
-import { inspectTenant } from './tenant-destination.ts';
-import { type InspectedVolumes, inspectVolumes } from './volumes-destination.ts';
+import { getUsersMode, requireUsersModeAccepted } from '../choose-users.ts';
+import { inspectTenantDestination } from './tenant-destination.ts';
+import { type InspectedVolumes, inspectStatefulSetDestination } from './volumes-destination.ts';
 
 type Rule = ControllerConfig['rules'][number];
 type Inspected = Pick<InspectedVolumes, 'destination' | 'warnings'> & Partial<InspectedVolumes>;
@@ -50,16 +54,16 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
     ...from,
     store: from.store ?? (stores.length === 1 ? stores[0] : undefined),
   };
-  const isTenant = destination.tenant !== undefined;
-  const view = await environment.api.planRestore(requestedPoint.snapshot, {
+  const isTenantRestore = destination.tenant !== undefined;
+  const apiPlan = await environment.api.planRestore(requestedPoint.snapshot, {
     cluster: requestedPoint.cluster,
     store: requestedPoint.store,
     revision: requestedPoint.revision,
     time: earlierPlan === undefined ? from.time : undefined,
     prefix: destination.tenant?.prefix,
-    aboveRevision: findStartRevision(destination),
+    aboveRevision: findLastRestoreStartRevision(destination),
     into: destination.tenant?.cluster ?? destination.clusters?.[0],
-    users: isTenant ? undefined : chooseUsers(run),
+    users: isTenantRestore ? undefined : getUsersMode(run),
   });
   const {
     warnings,
@@ -69,16 +73,16 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
     authentication: _authentication,
     newerChanges: _newerChanges,
     ...resolvedPoint
-  } = view;
+  } = apiPlan;
   requireAllowedStore(resolvedPoint.store, stores);
-  const inherited = await requireOwnSnapshot(environment, run, rule, view);
-  const users = isTenant ? undefined : requireAcceptedUsers(view);
+  const inheritanceWarnings = await requireOwnedOrInheritedSnapshot(environment, run, rule, apiPlan);
+  const users = isTenantRestore ? undefined : requireUsersModeAccepted(apiPlan);
   const point: RestorePoint = {
     ...resolvedPoint,
     writtenAt: earlierPlan?.point.writtenAt ?? resolvedPoint.writtenAt,
   };
-  const identity = [run.metadata.uid, point.snapshot, point.revision, point.bumpRevision, destination];
-  const id = hash('sha256', JSON.stringify(identity)).slice(0, 12);
+  const planIdInputs = [run.metadata.uid, point.snapshot, point.revision, point.bumpRevision, destination];
+  const id = hash('sha256', JSON.stringify(planIdInputs)).slice(0, 12);
   const draft = {
     id,
     point,
@@ -88,17 +92,17 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
     warnings: [
       ...new Set([
         ...(earlierPlan?.id === id ? earlierPlan.warnings : []),
-        ...inherited,
+        ...inheritanceWarnings,
         ...warnings,
         ...(users?.warnings ?? []),
-        ...warnAboutNewerTenants(inspection, point),
+        ...listNewerTenantWarnings(inspection, point),
         ...inspection.warnings,
         ...(destination.clients.length === 0 ? [NO_CLIENTS] : []),
       ]),
     ],
   };
-  await rehearseStop(environment.kube, destination);
-  const pod = await chooseJobPod(environment, run, { ...draft, summary: '' }, inspection);
+  await dryRunPauseAndScaleDown(environment.kube, destination);
+  const pod = await chooseJobPodSettings(environment, run, { ...draft, summary: '' }, inspection);
   return { ...draft, pod, summary: formatPlan(run, { ...draft, pod }, notes) };
 }
 
@@ -106,7 +110,7 @@ const NO_CLIENTS =
   'no client is stopped: stop the API servers yourself before you approve, or list them in into.clients';
 
 /** @returns a warning for the approver if an administrator has allowed a snapshot that is not the namespace's own */
-async function requireOwnSnapshot(
+async function requireOwnedOrInheritedSnapshot(
   { kube }: RestoreEnvironment,
   run: RestoreRun,
   rule: Rule,
@@ -114,15 +118,15 @@ async function requireOwnSnapshot(
 ): Promise<string[]> {
   const namespace = await kube.get<KubeObject>(buildNamespacePath(run.metadata.namespace!));
   const { uid } = namespace.metadata;
-  const reason = findOtherOwner(view, rule, namespace);
+  const reason = findForeignSnapshotReason(view, rule, namespace);
   if (reason === undefined) return [];
-  if (mayInherit(rule, uid)) return [`the snapshot ${reason}; an administrator has allowed that`];
+  if (mayInheritBackups(rule, uid)) return [`the snapshot ${reason}; an administrator has allowed that`];
   throw notAllowedFailure(
     `The snapshot ${view.snapshot} ${reason}, so it may not be restored here. ${formatInheritAdvice(uid)}`,
   );
 }
 
-function warnAboutNewerTenants(
+function listNewerTenantWarnings(
   { tenants = [] }: Inspected,
   { writtenAt, snapshotTime }: RestorePoint,
 ): string[] {
@@ -132,7 +136,7 @@ function warnAboutNewerTenants(
   return newerTenants.length === 0
     ? []
     : [
-        `these tenants may be newer than the restore point, and then start empty: ${formatList(newerTenants)}`,
+        `these tenants may be newer than the restore point, and then start empty: ${formatTruncatedList(newerTenants)}`,
       ];
 }
 
@@ -141,7 +145,7 @@ function requireRestoresAllowed(
   { metadata, spec: { from } }: RestoreRun,
 ): Rule {
   const namespace = metadata.namespace!;
-  const rule = findRule(config.rules, { management, namespace });
+  const rule = requireMatchingRule(config.rules, { management, namespace });
   if (!rule.allowRestores)
     throw notAllowedFailure(
       `Restores are not allowed in the namespace ${namespace}. An administrator can set allowRestores in controller.rules.`,
@@ -178,7 +182,7 @@ export async function inspectDestination(
   const target = await kube.find<BackupTarget>(path);
   if (target === undefined && into.target !== undefined)
     throw unsupportedFailure(`The BackupTarget ${name} does not exist in this namespace.`);
-  if (into.statefulSet !== undefined) return inspectVolumes(environment, run, target);
+  if (into.statefulSet !== undefined) return inspectStatefulSetDestination(environment, run, target);
   if (target === undefined) {
     throw unsupportedFailure(
       'The shared etcd is backed up before a tenant is restored, so it needs a BackupTarget. Create one, and name it in into.target.',
@@ -186,11 +190,11 @@ export async function inspectDestination(
   }
   // This also checks the target's endpoints and store against the rule.
   const { cluster } = buildDeclaration(config, { management, managementId: '', target });
-  return inspectTenant(kube, run, target, cluster);
+  return inspectTenantDestination(kube, run, target, cluster);
 }
 
 /** The revision at which an earlier restore started this etcd. The store does not know it until the next backup. */
-function findStartRevision({ volumes }: Destination): number {
+function findLastRestoreStartRevision({ volumes }: Destination): number {
   const revisions = (volumes?.members ?? []).map(({ claimAnnotations }) =>
     Number(claimAnnotations[START_REVISION]),
   );

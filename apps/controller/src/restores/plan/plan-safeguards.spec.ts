@@ -4,7 +4,7 @@ import {
   buildNamespacePath,
   buildObjectPath,
   type PodSpec,
-  buildVolumePath,
+  buildPersistentVolumePath,
 } from '../../kube/workloads.ts';
 import { buildResourcePath } from '../../resources/api-group.ts';
 import { NAMESPACE_UID } from '../../targets/cluster-declaration.ts';
@@ -54,7 +54,7 @@ describe('the zones of the new volumes', () => {
         )!;
         const matchExpressions = [{ key, operator: 'In', values: [key === ZONE ? zone : `node-${zone}1`] }];
         const nodeAffinity = { required: { nodeSelectorTerms: [{ matchExpressions }] } };
-        kube.apply(buildVolumePath(claim.spec.volumeName!), { spec: { nodeAffinity } });
+        kube.apply(buildPersistentVolumePath(claim.spec.volumeName!), { spec: { nodeAffinity } });
       }
       more?.(kube);
     },

@@ -36,7 +36,8 @@ export function requireRestartable(
       "With ETCD_DISASTER_RECOVERY, a member that starts replaces its data by its own last snapshot. Turn that off first; in Bitnami's chart, set disasterRecovery.enabled to false.",
     );
   }
-  const mayRemoveMember = (each: Container): boolean => hasRiskyHook(each, each.name === container.name);
+  const mayRemoveMember = (each: Container): boolean =>
+    mayRemoveMemberInPreStop(each, each.name === container.name);
   if (spec.template.spec.containers.some(mayRemoveMember)) {
     throw unsupportedFailure(
       "The members have a preStop hook that may remove them from the cluster, after which a rollback could not start it. Remove the hook first; in Bitnami's chart, set removeMemberOnContainerTermination to false.",
@@ -68,7 +69,7 @@ export function requireRestartable(
  * A script's content is unknown, so any preStop hook of the etcd container is unsafe unless it only sleeps. A sidecar's
  * hook is unsafe if it mentions `etcd` or `member`.
  */
-function hasRiskyHook({ lifecycle }: Container, runsEtcd: boolean): boolean {
+function mayRemoveMemberInPreStop({ lifecycle }: Container, runsEtcd: boolean): boolean {
   const hook = lifecycle?.preStop;
   if (hook === undefined || hook.sleep !== undefined) return false;
   const command = hook.exec?.command?.join(' ') ?? '';

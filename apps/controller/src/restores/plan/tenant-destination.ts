@@ -4,7 +4,7 @@ import { type KubeRequests } from '../../kube/kube-client.ts';
 import { type BackupTarget } from '../../resources/backup-target.ts';
 import { type Destination, type RestoreRun } from '../../resources/restore-run.ts';
 import { planKamajiTenantRestore } from '../../products/kamaji.ts';
-import { mergeClients, readListedClients } from './etcd-clients.ts';
+import { mergeClients, readListedClientWorkloads } from './etcd-clients.ts';
 import { chooseCredentials } from './choose-credentials.ts';
 
 /**
@@ -13,7 +13,7 @@ import { chooseCredentials } from './choose-credentials.ts';
  * @param cluster the name of the target's cluster in the API
  * @throws RestoreFailure; ControllerError
  */
-export async function inspectTenant(
+export async function inspectTenantDestination(
   kube: KubeRequests,
   { metadata, spec: { into } }: RestoreRun,
   { spec: target }: BackupTarget,
@@ -22,7 +22,7 @@ export async function inspectTenant(
   const namespace = metadata.namespace!;
   const hosts = target.endpoints.map((endpoint) => parseEndpoint(endpoint).host);
   const isTargetEndpoint = (endpoint: string): boolean => hosts.includes(parseEndpoint(endpoint).host);
-  const kamaji =
+  const kamajiSteps =
     into.tenantControlPlane &&
     (await planKamajiTenantRestore(
       kube,
@@ -33,12 +33,12 @@ export async function inspectTenant(
     ));
   const destination = {
     connection: { endpoints: target.endpoints, ...chooseCredentials(into, target) },
-    pauses: kamaji?.pauses ?? [],
+    pauses: kamajiSteps?.pauses ?? [],
     clients: mergeClients(
-      kamaji?.clients ?? [],
-      await readListedClients(kube, namespace, into.clients ?? []),
+      kamajiSteps?.clients ?? [],
+      await readListedClientWorkloads(kube, namespace, into.clients ?? []),
     ),
-    tenant: { prefix: kamaji?.prefix ?? into.prefix!, cluster, store: target.store },
+    tenant: { prefix: kamajiSteps?.prefix ?? into.prefix!, cluster, store: target.store },
   };
-  return { destination, warnings: kamaji?.warnings ?? [] };
+  return { destination, warnings: kamajiSteps?.warnings ?? [] };
 }

@@ -7,7 +7,7 @@ import {
   type Service,
   type StatefulSet,
   type Volume,
-  buildVolumePath,
+  buildPersistentVolumePath,
 } from '../../kube/workloads.ts';
 import { buildResourcePath } from '../../resources/api-group.ts';
 import { type BackupTarget } from '../../resources/backup-target.ts';
@@ -17,7 +17,12 @@ import { unsupportedFailure } from '../../restore-failure.ts';
 import { formatClusterName } from '../../targets/cluster-declaration.ts';
 import { type RestoreEnvironment } from '../restore-environment.ts';
 import { VOLUME_VERSION } from '../steps/bind-volume.ts';
-import { createEndpointMatcher, findEtcdClients, mergeClients, readListedClients } from './etcd-clients.ts';
+import {
+  createEndpointMatcher,
+  findEtcdClientWorkloads,
+  mergeClients,
+  readListedClientWorkloads,
+} from './etcd-clients.ts';
 import { type EtcdMember, listEtcdMembers } from './etcd-members.ts';
 import { chooseCredentials } from './choose-credentials.ts';
 import { Placement } from '../placement.ts';
@@ -44,7 +49,7 @@ export interface InspectedVolumes {
  *
  * @throws RestoreFailure; ControllerError
  */
-export async function inspectVolumes(
+export async function inspectStatefulSetDestination(
   { kube, management }: RestoreEnvironment,
   run: RestoreRun,
   target: BackupTarget | undefined,
@@ -61,28 +66,29 @@ export async function inspectVolumes(
     );
   const services = (await kube.list<Service>(buildObjectPath('Service', namespace))).items;
   const isOwnEndpoint = createEndpointMatcher(set, services);
-  const product = await planProductSteps(kube, set, isOwnEndpoint);
+  const productSteps = await planProductSteps(kube, set, isOwnEndpoint);
   const members = listEtcdMembers(set, into);
   const allPods = (await kube.list<Pod>(buildObjectPath('Pod', namespace))).items;
   const pods = allPods.filter((pod) => findOwner(pod)?.uid === set.metadata.uid);
   requireRestartable(set, members[0]!, services, pods);
 
-  const listedClients = await readListedClients(kube, namespace, into.clients ?? []);
-  const detectedClients = into.clients === undefined ? await findEtcdClients(kube, set, isOwnEndpoint) : [];
-  const clients = mergeClients(product?.clients ?? [], listedClients, detectedClients);
+  const listedClients = await readListedClientWorkloads(kube, namespace, into.clients ?? []);
+  const detectedClients =
+    into.clients === undefined ? await findEtcdClientWorkloads(kube, set, isOwnEndpoint) : [];
+  const clients = mergeClients(productSteps?.clients ?? [], listedClients, detectedClients);
   if (
     clients.some((each) => each.kind === 'StatefulSet' && each.namespace === namespace && each.name === name)
   )
     throw unsupportedFailure(`into.clients lists ${name}, which is the etcd itself.`);
   const plannedMembers: MemberPlan[] = [];
   for (const member of members) plannedMembers.push(await planMember(kube, set, member));
-  requireExclusiveClaims(
+  requireNoOtherPodMountsClaims(
     allPods.filter((pod) => !pods.includes(pod)),
     plannedMembers,
   );
-  const targets = await findTargets(kube, run, target, isOwnEndpoint);
+  const targets = await listBackupTargetsOfEtcd(kube, run, target, isOwnEndpoint);
 
-  const { tls, auth } = chooseCredentials(into, (targets[0] ?? target)?.spec ?? product?.credentials);
+  const { tls, auth } = chooseCredentials(into, (targets[0] ?? target)?.spec ?? productSteps?.credentials);
   const { uid, generation, labels, annotations } = set.metadata;
   const statefulSet = { kind: 'StatefulSet', namespace, name, replicas: members.length } as const;
   const isGitOps = Object.keys({ ...labels, ...annotations }).some((key) => GITOPS_KEYS.test(key));
@@ -90,22 +96,22 @@ export async function inspectVolumes(
     set,
     member: members[0]!,
     pods,
-    tenants: product?.tenants,
+    tenants: productSteps?.tenants,
     destination: {
       connection: { endpoints: members.map(({ clientUrl }) => clientUrl), tls, auth },
-      pauses: product?.pauses ?? [],
+      pauses: productSteps?.pauses ?? [],
       clients,
       clusters: targets.map((each) => formatClusterName(management, each.metadata)),
-      expectsAuthentication: auth !== undefined || product?.tenants !== undefined,
+      expectsAuthentication: auth !== undefined || productSteps?.tenants !== undefined,
       volumes: {
         statefulSet,
         uid: uid!,
         generation: generation!,
-        members: await placeMembers(kube, set, plannedMembers),
+        members: await chooseMemberVolumeLocations(kube, set, plannedMembers),
       },
     },
     warnings: [
-      ...(product?.warnings ?? []),
+      ...(productSteps?.warnings ?? []),
       ...(isGitOps
         ? [
             'Argo CD or Flux manages the StatefulSet: suspend it first, or it may scale etcd up during the restore',
@@ -138,7 +144,7 @@ async function planProductSteps(
  *
  * @throws RestoreFailure if the members could not all start
  */
-async function placeMembers(
+async function chooseMemberVolumeLocations(
   kube: KubeRequests,
   set: StatefulSet,
   members: readonly MemberPlan[],
@@ -157,12 +163,15 @@ async function placeMembers(
   }
   const placedMembers: MemberPlan[] = [];
   for (const [index, member] of members.entries())
-    placedMembers.push({ ...member, nodes: (await followsPod(kube, member)) ? locations[index] : undefined });
+    placedMembers.push({
+      ...member,
+      nodes: (await isWaitForFirstConsumer(kube, member)) ? locations[index] : undefined,
+    });
   return placedMembers;
 }
 
 /** Whether a new volume is created where its first pod runs. Otherwise the pod has to follow the volume. */
-async function followsPod(
+async function isWaitForFirstConsumer(
   kube: KubeRequests,
   { claimSpec: { storageClassName } }: MemberPlan,
 ): Promise<boolean> {
@@ -177,7 +186,7 @@ async function followsPod(
  * Lists the BackupTargets that back this etcd up. The run's own target comes first, unless it is only the default and
  * its Services belong to another etcd.
  */
-async function findTargets(
+async function listBackupTargetsOfEtcd(
   kube: KubeRequests,
   { metadata: { namespace }, spec: { into } }: RestoreRun,
   target: BackupTarget | undefined,
@@ -185,26 +194,28 @@ async function findTargets(
 ): Promise<BackupTarget[]> {
   const { items } = await kube.list<BackupTarget>(buildResourcePath('backuptargets', { namespace }));
   const hasOwnEndpoint = ({ spec }: BackupTarget): boolean => spec.endpoints.some(isOwnEndpoint);
-  const isOther = (each: BackupTarget): boolean =>
+  const isDefaultTargetOfOtherEtcd = (each: BackupTarget): boolean =>
     into.target === undefined &&
     !hasOwnEndpoint(each) &&
     each.spec.endpoints.every((endpoint) => /\.svc\b/.test(endpoint));
   const otherTargets = items.filter(
     (each) => each.metadata.uid !== target?.metadata.uid && hasOwnEndpoint(each),
   );
-  return target === undefined || isOther(target) ? otherTargets : [target, ...otherTargets];
+  return target === undefined || isDefaultTargetOfOtherEtcd(target)
+    ? otherTargets
+    : [target, ...otherTargets];
 }
 
 async function planMember(kube: KubeRequests, set: StatefulSet, member: EtcdMember): Promise<MemberPlan> {
   const { pod, name, peerUrls, dataDir, claimTemplate } = member;
-  const claim = `${claimTemplate.metadata.name}-${pod}`;
+  const claimName = `${claimTemplate.metadata.name}-${pod}`;
   const existingClaim = await kube.find<Claim>(
-    buildObjectPath('PersistentVolumeClaim', set.metadata.namespace!, claim),
+    buildObjectPath('PersistentVolumeClaim', set.metadata.namespace!, claimName),
   );
   const volume =
     existingClaim?.spec.volumeName === undefined
       ? undefined
-      : await kube.find<Volume>(buildVolumePath(existingClaim.spec.volumeName));
+      : await kube.find<Volume>(buildPersistentVolumePath(existingClaim.spec.volumeName));
   const { metadata, spec } = existingClaim ?? claimTemplate;
   const { accessModes, resources, storageClassName, volumeAttributesClassName, selector } = spec;
   // A claim can name any volume. The volume belongs to this namespace only if its `claimRef` points back to the claim.
@@ -216,7 +227,7 @@ async function planMember(kube: KubeRequests, set: StatefulSet, member: EtcdMemb
     name,
     peerUrls,
     dataDir,
-    claim,
+    claim: claimName,
     volume: boundVolume?.metadata.name,
     nodes: boundVolume?.spec.nodeAffinity?.required?.nodeSelectorTerms,
     claimLabels: { ...metadata.labels, ...set.spec.selector.matchLabels },
@@ -230,15 +241,15 @@ async function planMember(kube: KubeRequests, set: StatefulSet, member: EtcdMemb
 }
 
 /** Kubernetes does not delete a claim while any pod mounts it, which would block the swap while etcd is down. */
-function requireExclusiveClaims(otherPods: readonly Pod[], members: readonly MemberPlan[]): void {
-  const claims = members.map(({ claim }) => claim);
+function requireNoOtherPodMountsClaims(otherPods: readonly Pod[], members: readonly MemberPlan[]): void {
+  const claims = members.map(({ claim: claimName }) => claimName);
   for (const pod of otherPods) {
-    const claim = pod.spec.volumes
+    const claimName = pod.spec.volumes
       ?.map((each) => each.persistentVolumeClaim?.claimName ?? '')
       .find((each) => claims.includes(each));
-    if (claim !== undefined)
+    if (claimName !== undefined)
       throw unsupportedFailure(
-        `The pod ${pod.metadata.name} also mounts the claim ${claim}. Delete that pod first.`,
+        `The pod ${pod.metadata.name} also mounts the claim ${claimName}. Delete that pod first.`,
       );
   }
 }

@@ -4,13 +4,13 @@ import {
   buildObjectPath,
   type Pod,
   type Volume,
-  buildVolumePath,
+  buildPersistentVolumePath,
   type Workload,
 } from '../../kube/workloads.ts';
 import { buildResourcePath } from '../../resources/api-group.ts';
 import { APPROVED_BY, APPROVED_PLAN, type RestoreRun } from '../../resources/restore-run.ts';
-import { driveRestore } from '../drive-restore.ts';
-import { expandStatus, publishStatus } from '../published-status.ts';
+import { reconcileRestoreRun } from '../drive-restore.ts';
+import { withDecompressedState, toPublishedStatus } from '../published-status.ts';
 import { listPausedClusters } from '../step-order.ts';
 import {
   addDeployment,
@@ -131,7 +131,7 @@ export class ManagementCluster {
     this.#precious.delete(volume);
     this.destroy(buildObjectPath('Pod', NAMESPACE, member));
     this.destroy(buildObjectPath('PersistentVolumeClaim', NAMESPACE, `data-${member}`));
-    this.destroy(buildVolumePath(volume));
+    this.destroy(buildPersistentVolumePath(volume));
   }
 
   /** Removes an object at once, as an administrator could. */
@@ -167,10 +167,10 @@ export class ManagementCluster {
 
   /** Moves the start of the current step into the distant past. */
   expireStep(): void {
-    const status = expandStatus(this.kube.read<RestoreRun>(runPath())!).status!;
+    const status = withDecompressedState(this.kube.read<RestoreRun>(runPath())!).status!;
     const current = { ...status.steps!.at(-1)!, startedAt: new Date(0).toISOString() };
     this.kube.apply(runPath(), {
-      status: publishStatus({ ...status, steps: status.steps!.with(-1, current) }),
+      status: toPublishedStatus({ ...status, steps: status.steps!.with(-1, current) }),
     });
   }
 
@@ -197,7 +197,7 @@ export class ManagementCluster {
           if (++rounds > MAX_ROUNDS) throw new Error(`The run is stuck: ${this.run.status?.message ?? ''}`);
           this.tick();
           const run = this.kube.read<RestoreRun>(path);
-          if (run !== undefined && until?.(expandStatus(run)) === true) throw new Killed();
+          if (run !== undefined && until?.(withDecompressedState(run)) === true) throw new Killed();
         }
         return await (intercept === undefined ? sendAndCheck() : intercept(request, sendAndCheck));
       } catch (error) {
@@ -209,9 +209,11 @@ export class ManagementCluster {
     const options = { kube, log, identity, api: this.api, config: buildConfig(), management: undefined };
     const known = this.kube.read<RestoreRun>(path);
     if (known === undefined) return;
-    await driveRestore({ ...options, pollMs: 0, signal: abort.signal }, known).catch((error: unknown) => {
-      if (!(error instanceof Killed)) throw error;
-    });
+    await reconcileRestoreRun({ ...options, pollMs: 0, signal: abort.signal }, known).catch(
+      (error: unknown) => {
+        if (!(error instanceof Killed)) throw error;
+      },
+    );
   }
 
   /** Runs the controllers until nothing changes any more. */
@@ -238,12 +240,13 @@ export class ManagementCluster {
 
   #observe(run: RestoreRun | undefined): void {
     if (run === undefined) return;
-    this.run = expandStatus(run);
+    this.run = withDecompressedState(run);
     if (run.status?.state !== undefined) this.steps = this.run.status!.steps!.map(({ name }) => name);
   }
 
   #afterWrite(path: string): void {
-    const isOwn = path.includes(`/namespaces/${NAMESPACE}/`) || path.startsWith(buildVolumePath(''));
+    const isOwn =
+      path.includes(`/namespaces/${NAMESPACE}/`) || path.startsWith(buildPersistentVolumePath(''));
     if (!isOwn && !/\/(hostedclusters\/prod|shop|shop\/scale)$/.test(path))
       this.violations.add(`The controller wrote to ${path}.`);
     if (this.isEager) this.tick();
@@ -295,7 +298,10 @@ export class ManagementCluster {
     for (const [member, data] of running)
       if (data !== undefined) this.#precious.add(this.findVolume(`data-${member}`)!);
     for (const volume of this.#precious)
-      check(this.kube.read(buildVolumePath(volume)) !== undefined, `The volume ${volume} was destroyed.`);
+      check(
+        this.kube.read(buildPersistentVolumePath(volume)) !== undefined,
+        `The volume ${volume} was destroyed.`,
+      );
     check(this.isDisturbed || summarize(running) !== 'mixed', 'The members run on different data.');
     for (const [path, { spec }] of this.kube.entries<Volume>('persistentvolumes'))
       check(spec.claimRef?.uid !== undefined, `Any claim with the right name could take ${path}.`);

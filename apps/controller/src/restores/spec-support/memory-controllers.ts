@@ -7,7 +7,7 @@ import {
   type Pod,
   type StatefulSet,
   type Volume,
-  buildVolumePath,
+  buildPersistentVolumePath,
   type Workload,
 } from '../../kube/workloads.ts';
 import { type MemoryKube } from './memory-kube.ts';
@@ -75,9 +75,9 @@ function reconcileClaims(kube: MemoryKube): void {
         storageClassName: 'fast',
         claimRef: { namespace, name, uid },
       };
-      kube.apply(buildVolumePath(volumeName), { spec });
+      kube.apply(buildPersistentVolumePath(volumeName), { spec });
     }
-    if (kube.read<Volume>(buildVolumePath(volumeName))?.spec.claimRef?.uid === uid)
+    if (kube.read<Volume>(buildPersistentVolumePath(volumeName))?.spec.claimRef?.uid === uid)
       kube.apply(path, { spec: { volumeName }, status: { phase: 'Bound' } });
   }
 }

@@ -2,7 +2,7 @@ import { type ControllerConfig } from '@etcd-kloset/platform';
 import { buildResourcePath } from '../../resources/api-group.ts';
 import { type Plan, type RestoreRun, type RestoreSpec } from '../../resources/restore-run.ts';
 import { planRestore } from '../plan/plan-restore.ts';
-import { classifyFailure } from '../../restore-failure.ts';
+import { toPermanentFailure } from '../../restore-failure.ts';
 import { NAMESPACE } from './control-planes.ts';
 import { buildConfig } from './management-cluster.ts';
 import { runControllers } from './memory-controllers.ts';
@@ -41,6 +41,6 @@ export async function planRun(add: (kube: MemoryKube) => void, given: PlanCase =
 export function findRefusal(...[add, given]: Parameters<typeof planRun>): Promise<string> {
   return planRun(add, given).then(
     () => 'The run was planned.',
-    (error: unknown) => Object.values(classifyFailure(error) ?? ['retried', String(error)]).join(': '),
+    (error: unknown) => Object.values(toPermanentFailure(error) ?? ['retried', String(error)]).join(': '),
   );
 }

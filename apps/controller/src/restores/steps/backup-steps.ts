@@ -1,14 +1,14 @@
 /* The backups around a restore. Afterwards `latest` is the data that is served, and a pinned snapshot has the data from before. */
 import { describeError } from '@etcd-kloset/errors';
-import { isFinalApiError, type JobView } from '../../api/kloset-api.ts';
+import { isPermanentApiError, type JobView } from '../../api/kloset-api.ts';
 import { formatWithAdvice } from '../../errors.ts';
 import { type BackupRecord } from '../../resources/restore-run.ts';
 import { RestoreFailure } from '../../restore-failure.ts';
 import { advanceBackupRun, toFailedStatus } from '../../runs/advance-run.ts';
-import { chooseUsers, requireAcceptedUsers, TURN_OFF_ADVICE } from '../choose-users.ts';
+import { getUsersMode, requireUsersModeAccepted, TURN_OFF_ADVICE } from '../choose-users.ts';
 import {
   doneResult,
-  measureStepMs,
+  getStepElapsedMs,
   type Step,
   type StepContext,
   waitingResult,
@@ -33,27 +33,32 @@ interface Progress {
 }
 
 /** Decides which users the restored cluster gets. A backup captures the live ones, even from one surviving member. */
-export const readUsers: Step = async (context) => {
+export const determineUsersToRestore: Step = async (context) => {
   const { api, run, plan, status } = context;
-  const [destinationCluster] = listClusters(context);
-  const users = chooseUsers(run);
+  const [destinationCluster] = listDestinationClusters(context);
+  const users = getUsersMode(run);
   const { backup: usersBackup, waitsFor } =
     destinationCluster === undefined || users === 'none' || plan.users?.live === 'disabled'
       ? { backup: undefined, waitsFor: undefined }
-      : await attemptBackup(context, 'users', status.usersBackup);
+      : await advanceBestEffortBackup(context, 'users', status.usersBackup);
   if (waitsFor !== undefined) return waitingResult(waitsFor, { usersBackup });
   const { cluster, store, snapshot } = plan.point;
-  const { needsBackup, enabled, live, usersFrom, summary } = requireAcceptedUsers(
+  const { needsBackup, enabled, live, usersFrom, summary } = requireUsersModeAccepted(
     await api.planRestore(snapshot, { cluster, store, into: destinationCluster, users }),
   );
   const authenticationFailure = (message: string): RestoreFailure =>
     new RestoreFailure('restore-run.authentication', message);
   if (needsBackup)
     throw authenticationFailure(
-      `No backup has etcd's current users, so they cannot be kept. ${describeFailure(usersBackup)}`.trim(),
+      `No backup has etcd's current users, so they cannot be kept. ${describeBackupFailure(usersBackup)}`.trim(),
     );
-  const isUnknown = live === 'unknown' && usersBackup?.snapshot === undefined;
-  if (isUnknown && enabled === false && users !== 'none' && plan.destination.expectsAuthentication === true)
+  const areCurrentUsersUnknown = live === 'unknown' && usersBackup?.snapshot === undefined;
+  if (
+    areCurrentUsersUnknown &&
+    enabled === false &&
+    users !== 'none' &&
+    plan.destination.expectsAuthentication === true
+  )
     throw authenticationFailure(
       `This etcd probably has authentication enabled, but it does not answer, and no backup has its users. ${TURN_OFF_ADVICE}`,
     );
@@ -63,46 +68,47 @@ export const readUsers: Step = async (context) => {
 /** The BackupTarget reconciler sees that this step has started, and registers the clusters as paused. */
 export const pauseBackups: Step = async (context) => {
   const { api } = context;
-  const clusters = listClusters(context);
-  let obstacle: string | undefined;
+  const clusters = listDestinationClusters(context);
+  let notPausedReason: string | undefined;
   try {
     for (const cluster of clusters) {
-      const view = await api.cluster(cluster).catch(ignoreFinalError);
+      const view = await api.cluster(cluster).catch(ignorePermanentApiError);
       if (view === undefined) continue;
       if (view.schedule?.paused === false || view.followSeconds !== undefined)
-        obstacle = `${cluster} is not paused yet.`;
+        notPausedReason = `${cluster} is not paused yet.`;
       // A job that retries would otherwise read the restored data before it is verified.
       else
-        for (const { id } of await api.unfinishedJobs(cluster)) await api.cancel(id).catch(ignoreFinalError);
+        for (const { id } of await api.unfinishedJobs(cluster))
+          await api.cancel(id).catch(ignorePermanentApiError);
     }
   } catch (error) {
-    obstacle = describeError(error);
+    notPausedReason = describeError(error);
   }
-  if (obstacle === undefined)
+  if (notPausedReason === undefined)
     return doneResult(clusters.length === 0 ? NO_TARGET : `Paused the backups of ${clusters.join(', ')}.`);
-  return measureStepMs(context) < WAIT_MS
-    ? waitingResult(obstacle)
-    : warningResult(`Backups could not be paused: ${obstacle}`);
+  return getStepElapsedMs(context) < WAIT_MS
+    ? waitingResult(notPausedReason)
+    : warningResult(`Backups could not be paused: ${notPausedReason}`);
 };
 
 /** Backs etcd up after its clients have stopped. A tenant's rollback needs this snapshot; other runs have the old volumes. */
 export const takeSafetyBackup: Step = async (context) => {
   const { plan, status } = context;
   const isTenant = plan.destination.tenant !== undefined;
-  if (listClusters(context).length === 0)
+  if (listDestinationClusters(context).length === 0)
     return warningResult(`${NO_TARGET} Only the old volumes keep its data.`);
   const { backup: safetyBackup, waitsFor } = (await isStillWithoutQuorum(context))
     ? { backup: status.usersBackup!, waitsFor: undefined }
-    : await (isTenant ? advanceBackup : attemptBackup)(context, 'safety', status.safetyBackup);
+    : await (isTenant ? advanceBackup : advanceBestEffortBackup)(context, 'safety', status.safetyBackup);
   if (waitsFor !== undefined) return waitingResult(waitsFor, { safetyBackup });
   const { snapshot, proof } = safetyBackup;
   if (isTenant && proof !== 'proven')
     throw new RestoreFailure(
       'restore-run.no-backup',
-      `There is no verified backup to roll back to. ${describeFailure(safetyBackup)}`,
+      `There is no verified backup to roll back to. ${describeBackupFailure(safetyBackup)}`,
     );
   if (snapshot === undefined)
-    return warningResult(`Only the old volumes keep etcd's data. ${describeFailure(safetyBackup)}`, {
+    return warningResult(`Only the old volumes keep etcd's data. ${describeBackupFailure(safetyBackup)}`, {
       safetyBackup,
     });
   await pinBackup(context, snapshot, QUEUE_PIN_MS).catch(() => undefined);
@@ -122,7 +128,7 @@ async function isStillWithoutQuorum(context: StepContext): Promise<boolean> {
   } = context;
   if (plan.users?.live !== 'unknown' || usersBackup === undefined || safetyBackup !== undefined) return false;
   if (usersBackup.proof === 'proven') return false;
-  return (await api.probe(listClusters(context)[0]!).catch(() => undefined))?.quorum !== true;
+  return (await api.probe(listDestinationClusters(context)[0]!).catch(() => undefined))?.quorum !== true;
 }
 
 /** Confirms the pin that {@link takeSafetyBackup} has queued. */
@@ -144,25 +150,25 @@ export const pinSafetyBackup: Step = async (context) => {
 /** Starts the backup of the data that is now served, without waiting for it. It also ends the pause of the backups. */
 export const requestBackup: Step = async (context) => {
   const { api, run, plan, status } = context;
-  const [cluster, ...otherClusters] = listClusters(context);
+  const [cluster, ...otherClusters] = listDestinationClusters(context);
   if (cluster === undefined) return doneResult(NO_TARGET);
   try {
     // After a rollback the members are only starting. A cluster that had no quorum before is not waited for.
-    const isStarting = status.phase === 'RollingBack' && plan.users?.live !== 'unknown';
-    if (isStarting && measureStepMs(context) < WAIT_MS && (await api.probe(cluster)).quorum !== true)
+    const isEtcdRestarting = status.phase === 'RollingBack' && plan.users?.live !== 'unknown';
+    if (isEtcdRestarting && getStepElapsedMs(context) < WAIT_MS && (await api.probe(cluster)).quorum !== true)
       return waitingResult('Waiting until etcd has a quorum again.');
     const { backup: finalBackup } = await advanceBackup(context, 'final', status.finalBackup);
     for (const otherCluster of otherClusters)
-      await api.backUp(otherCluster, `${run.metadata.uid!}-${otherCluster}`).catch(ignoreFinalError);
+      await api.backUp(otherCluster, `${run.metadata.uid!}-${otherCluster}`).catch(ignorePermanentApiError);
     return doneResult('Requested a backup.', { finalBackup });
   } catch (error) {
     return doneResult(`The backup will be requested again: ${describeError(error)}`);
   }
 };
 
-export const awaitBackup: Step = async (context) => {
+export const awaitPostRestoreBackup: Step = async (context) => {
   const { status } = context;
-  if (listClusters(context).length === 0) return warningResult(`${NO_TARGET} Create one.`);
+  if (listDestinationClusters(context).length === 0) return warningResult(`${NO_TARGET} Create one.`);
   const {
     backup: finalBackup,
     waitsFor,
@@ -170,13 +176,13 @@ export const awaitBackup: Step = async (context) => {
   } = await advanceBackup(context, 'final', status.finalBackup);
   // The old cluster may have been broken to begin with. The job keeps retrying after the run.
   const shouldGiveUp =
-    status.phase === 'RollingBack' && isStalled === true && measureStepMs(context) > WAIT_MS;
+    status.phase === 'RollingBack' && isStalled === true && getStepElapsedMs(context) > WAIT_MS;
   if (waitsFor !== undefined && !shouldGiveUp) return waitingResult(waitsFor, { finalBackup });
   if (finalBackup.proof === 'proven')
     return doneResult(`The snapshot ${finalBackup.snapshot!} has the data that etcd now serves.`, {
       finalBackup,
     });
-  const message = `No verified backup has the data that etcd now serves. ${waitsFor ?? describeFailure(finalBackup)}`;
+  const message = `No verified backup has the data that etcd now serves. ${waitsFor ?? describeBackupFailure(finalBackup)}`;
   return warningResult(message, {
     finalBackup,
     error: status.error ?? { code: 'restore-run.no-backup', message },
@@ -186,7 +192,7 @@ export const awaitBackup: Step = async (context) => {
 const NO_TARGET = 'No BackupTarget backs this etcd up.';
 
 /** Lists the destination's clusters in the API. The first one gets the run's own backups. */
-function listClusters({ plan: { destination } }: StepContext): readonly string[] {
+function listDestinationClusters({ plan: { destination } }: StepContext): readonly string[] {
   return destination.tenant === undefined ? (destination.clusters ?? []) : [destination.tenant.cluster];
 }
 
@@ -202,7 +208,7 @@ async function advanceBackup(
   let job: JobView | undefined;
   const { waitsFor = 'The backup is starting.', ...backup } = await advanceBackupRun({
     api: { ...api, job: async (id) => (job = await api.job(id)) },
-    cluster: listClusters(context)[0]!,
+    cluster: listDestinationClusters(context)[0]!,
     now,
     run: {
       metadata: { ...run.metadata, uid: `${run.metadata.uid!}-${purpose}` },
@@ -210,7 +216,7 @@ async function advanceBackup(
       status: knownBackup,
     },
   }).catch((error: unknown) => {
-    if (!isFinalApiError(error)) throw error;
+    if (!isPermanentApiError(error)) throw error;
     return toFailedStatus({ phase: 'Failed' }, { code: error.code, message: formatWithAdvice(error) }, now);
   });
   if (backup.finishedAt !== undefined) return { backup };
@@ -222,7 +228,7 @@ async function advanceBackup(
 }
 
 /** Like {@link advanceBackup}, but it ends at the first failed attempt, because a broken etcd must not delay its restore. */
-async function attemptBackup(
+async function advanceBestEffortBackup(
   context: StepContext,
   purpose: string,
   knownBackup: BackupRecord | undefined,
@@ -234,9 +240,9 @@ async function attemptBackup(
   }));
   const { backup, waitsFor, isStalled } = progress;
   // A backup that is running gets half of the step's time, so that it never causes a rollback.
-  const halfMs = context.run.spec.stepTimeoutSeconds * 500;
-  const limitMs = isStalled === true ? Math.min(WAIT_MS, halfMs) : halfMs;
-  if (waitsFor === undefined || (backup.error === undefined && measureStepMs(context) < limitMs))
+  const halfStepTimeoutMs = context.run.spec.stepTimeoutSeconds * 500;
+  const limitMs = isStalled === true ? Math.min(WAIT_MS, halfStepTimeoutMs) : halfStepTimeoutMs;
+  if (waitsFor === undefined || (backup.error === undefined && getStepElapsedMs(context) < limitMs))
     return progress;
   if (backup.job !== undefined) await context.api.cancel(backup.job).catch(() => undefined);
   return {
@@ -252,7 +258,7 @@ async function pinBackup(
 ): Promise<{ readonly pinnedUntil: string }> {
   const pinnedUntil = new Date(Date.parse(context.status.approval!.at) + PIN_DAYS * 86_400_000).toISOString();
   const { state } = await context.api.pin(snapshot, {
-    cluster: listClusters(context)[0]!,
+    cluster: listDestinationClusters(context)[0]!,
     until: pinnedUntil,
     timeoutMs,
   });
@@ -260,14 +266,14 @@ async function pinBackup(
   throw new Error('The maintenance worker has not applied the pin.');
 }
 
-function describeFailure(backup: BackupRecord | undefined): string {
+function describeBackupFailure(backup: BackupRecord | undefined): string {
   if (backup?.error !== undefined) return `The backup failed: ${formatWithAdvice(backup.error)}`;
   return backup === undefined || backup.proof === 'proven'
     ? ''
     : 'Not all members were available to verify the backup.';
 }
 
-function ignoreFinalError(error: unknown): undefined {
-  if (!isFinalApiError(error)) throw error;
+function ignorePermanentApiError(error: unknown): undefined {
+  if (!isPermanentApiError(error)) throw error;
   return undefined;
 }

@@ -13,7 +13,7 @@ import {
   type ClaimSpec,
   buildObjectPath,
   type Volume,
-  buildVolumePath,
+  buildPersistentVolumePath,
 } from '../../kube/workloads.ts';
 import { GROUP } from '../../resources/api-group.ts';
 import { RestoreFailure } from '../../restore-failure.ts';
@@ -28,13 +28,13 @@ export interface ClaimManifest {
 }
 
 /** Makes the next change towards binding the volume to a claim with this manifest, whichever claims and volumes are bound now. */
-export async function bindVolume(
+export async function advanceVolumeBinding(
   { kube, namespace, status }: StepContext,
   volumeName: string,
   manifest: ClaimManifest,
 ): Promise<StepResult> {
   const { name } = manifest.metadata;
-  const volume = await kube.get<Volume>(buildVolumePath(volumeName));
+  const volume = await kube.get<Volume>(buildPersistentVolumePath(volumeName));
   const { claimRef, storageClassName = '' } = volume.spec;
   if (claimRef !== undefined && claimRef.namespace !== namespace)
     throw new RestoreFailure(
@@ -44,16 +44,16 @@ export async function bindVolume(
   const readClaim = (claim: string): Promise<Claim | undefined> =>
     kube.find(buildObjectPath('PersistentVolumeClaim', namespace, claim));
   const claim = await readClaim(name);
-  const holder =
+  const otherReferencedClaim =
     claimRef === undefined || claimRef.name === name ? undefined : await readClaim(claimRef.name);
   const isBoundToVolume =
     claim?.spec.volumeName === volumeName && claim.metadata.deletionTimestamp === undefined;
   const blockingClaims = [
     isBoundToVolume ? undefined : claim,
-    holder?.spec.volumeName === volumeName ? holder : undefined,
+    otherReferencedClaim?.spec.volumeName === volumeName ? otherReferencedClaim : undefined,
   ].filter((each) => each !== undefined);
   const strayClaim = blockingClaims.find(
-    ({ spec }) => spec.volumeName !== undefined && !listVolumes(status).includes(spec.volumeName),
+    ({ spec }) => spec.volumeName !== undefined && !listRecordedVolumeNames(status).includes(spec.volumeName),
   );
   if (strayClaim !== undefined) {
     const strayVolumes = [...(status.strayVolumes ?? []), strayClaim.spec.volumeName!];
@@ -61,27 +61,28 @@ export async function bindVolume(
       strayVolumes,
     });
   }
-  for (const blockingClaim of blockingClaims) await releaseClaim(kube, blockingClaim);
+  for (const blockingClaim of blockingClaims) await deleteClaimAndRetainVolume(kube, blockingClaim);
   if (blockingClaims[0] !== undefined)
     return waitingResult(`Waiting until the claim ${blockingClaims[0].metadata.name} is deleted.`);
 
-  const claims = buildObjectPath('PersistentVolumeClaim', namespace);
+  const claimsPath = buildObjectPath('PersistentVolumeClaim', namespace);
   const spec = { ...manifest.spec, selector: undefined, storageClassName, volumeName };
-  const { metadata, status: state } = claim ?? (await kube.create<Claim>(claims, { ...manifest, spec }));
+  const { metadata, status: claimStatus } =
+    claim ?? (await kube.create<Claim>(claimsPath, { ...manifest, spec }));
   const { resourceVersion } = volume.metadata;
   if (claimRef?.uid !== metadata.uid) {
     await kube
-      .patch(buildVolumePath(volumeName), {
+      .patch(buildPersistentVolumePath(volumeName), {
         metadata: { resourceVersion },
         spec: { claimRef: { namespace, name, uid: metadata.uid, resourceVersion: null } },
       })
       .catch((error: unknown) => {
         if (!hasKubeStatus(error, 409)) throw error;
       });
-  } else if (state?.phase === 'Bound') {
+  } else if (claimStatus?.phase === 'Bound') {
     if (volume.status?.phase === 'Bound') return doneResult('');
   } else if (metadata.annotations?.[VOLUME_VERSION] !== resourceVersion) {
-    await kube.patch(`${claims}/${name}`, {
+    await kube.patch(`${claimsPath}/${name}`, {
       metadata: { annotations: { [VOLUME_VERSION]: resourceVersion } },
     });
   }
@@ -89,7 +90,10 @@ export async function bindVolume(
 }
 
 /** Lists every volume that the run has seen. */
-export function listVolumes({ volumes = [], strayVolumes = [] }: StepContext['status']): string[] {
+export function listRecordedVolumeNames({
+  volumes = [],
+  strayVolumes = [],
+}: StepContext['status']): string[] {
   return [
     ...volumes.flatMap(({ old, restored }) => [old?.name ?? [], restored.name].flat()),
     ...strayVolumes,
@@ -97,10 +101,15 @@ export function listVolumes({ volumes = [], strayVolumes = [] }: StepContext['st
 }
 
 /** Deletes a claim and keeps its volume. */
-export async function releaseClaim(kube: KubeRequests, { metadata, spec }: Claim): Promise<void> {
+export async function deleteClaimAndRetainVolume(
+  kube: KubeRequests,
+  { metadata, spec }: Claim,
+): Promise<void> {
   if (metadata.deletionTimestamp !== undefined) return;
   const volume =
-    spec.volumeName === undefined ? undefined : await kube.find<Volume>(buildVolumePath(spec.volumeName));
+    spec.volumeName === undefined
+      ? undefined
+      : await kube.find<Volume>(buildPersistentVolumePath(spec.volumeName));
   if (volume !== undefined && volume.spec.claimRef?.uid === metadata.uid)
     await setReclaimPolicy(kube, volume.metadata.name, 'Retain');
   // The precondition fails if the claim was bound or replaced in the meantime.
@@ -115,7 +124,9 @@ export async function setReclaimPolicy(
   volumeName: string,
   policy: string,
 ): Promise<void> {
-  const { spec } = await kube.get<Volume>(buildVolumePath(volumeName));
+  const { spec } = await kube.get<Volume>(buildPersistentVolumePath(volumeName));
   if (spec.persistentVolumeReclaimPolicy !== policy)
-    await kube.patch(buildVolumePath(volumeName), { spec: { persistentVolumeReclaimPolicy: policy } });
+    await kube.patch(buildPersistentVolumePath(volumeName), {
+      spec: { persistentVolumeReclaimPolicy: policy },
+    });
 }

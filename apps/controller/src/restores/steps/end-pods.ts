@@ -16,7 +16,7 @@ export async function deletePod(kube: KubeRequests, { metadata }: Pod, options: 
 }
 
 /** Whether a deleted pod waits for a kubelet that does not answer. */
-export async function isStranded(kube: KubeRequests, { metadata, spec }: Pod): Promise<boolean> {
+export async function isTerminatingOnLostNode(kube: KubeRequests, { metadata, spec }: Pod): Promise<boolean> {
   return (
     metadata.deletionTimestamp !== undefined && spec.nodeName !== undefined && isNodeLost(kube, spec.nodeName)
   );
@@ -26,7 +26,8 @@ export async function isStranded(kube: KubeRequests, { metadata, spec }: Pod): P
  * Removes a deleted pod that will not end by itself. Its process may survive, so this is only for pods that can do no harm: an old
  * member has another volume and another cluster id than its successor.
  */
-export async function forceOutIfStuck(kube: KubeRequests, pod: Pod): Promise<void> {
+export async function forceDeleteIfStuckTerminating(kube: KubeRequests, pod: Pod): Promise<void> {
   const isOverdue = Date.now() > Date.parse(pod.metadata.deletionTimestamp ?? '') + OVERDUE_MS;
-  if (isOverdue || (await isStranded(kube, pod))) await deletePod(kube, pod, { gracePeriodSeconds: 0 });
+  if (isOverdue || (await isTerminatingOnLostNode(kube, pod)))
+    await deletePod(kube, pod, { gracePeriodSeconds: 0 });
 }

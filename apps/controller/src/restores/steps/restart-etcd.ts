@@ -7,7 +7,7 @@ import {
   type Pod,
   type StatefulSet,
 } from '../../kube/workloads.ts';
-import { doneResult, measureStepMs, type Step, waitingResult, warningResult } from './step.ts';
+import { doneResult, getStepElapsedMs, type Step, waitingResult, warningResult } from './step.ts';
 import { startEtcd } from './workload-steps.ts';
 
 /** The time that Kubernetes gets to create all pods by itself. */
@@ -33,7 +33,7 @@ export const restartEtcd: Step = async (context) => {
     (name) => !items.some(({ metadata }) => metadata.name === name),
   );
   if (missingPods.length === 0) return startResult;
-  if (measureStepMs(context) < ORDERED_START_MS)
+  if (getStepElapsedMs(context) < ORDERED_START_MS)
     return waitingResult(`Waiting until the pod ${missingPods[0]!} is created.`);
   try {
     for (const name of missingPods)

@@ -9,7 +9,7 @@ import {
   RUN_LABEL,
 } from '../job-manifest.ts';
 import { RestoreFailure } from '../../restore-failure.ts';
-import { forceOutIfStuck } from './end-pods.ts';
+import { forceDeleteIfStuckTerminating } from './end-pods.ts';
 import { doneResult, type StepContext, type StepResult, waitingResult } from './step.ts';
 
 const EXPIRES_AT = `${GROUP}/expires-at`;
@@ -21,7 +21,10 @@ const RENEW_BEFORE_MS = 5 * 60_000;
  *
  * @throws RestoreFailure with the Job's own error if it has failed
  */
-export async function runJob(context: StepContext, description: JobDescription): Promise<StepResult> {
+export async function createOrCheckJob(
+  context: StepContext,
+  description: JobDescription,
+): Promise<StepResult> {
   const { kube, namespace } = context;
   const name = buildJobName(context, description.suffix);
   const job = await kube.find<Job>(buildObjectPath('Job', namespace, name));
@@ -33,29 +36,29 @@ export async function runJob(context: StepContext, description: JobDescription):
   // The Job is created before the Secret with its download ticket, because `removeJobs` finds a ticket only through its
   // Job. The pod waits for the Secret.
   if (job === undefined) await kube.create(buildObjectPath('Job', namespace), buildJob(context, description));
-  if (endCondition === undefined) await provideTicket(context, name, description.download);
+  if (endCondition === undefined) await createOrRenewTicketSecret(context, name, description.download);
   if (job === undefined) return waitingResult(`The Job ${name} is starting.`);
   const { items } = await kube.list<Pod>(
     buildObjectPath('Pod', namespace),
     `batch.kubernetes.io/controller-uid=${job.metadata.uid!}`,
   );
-  const detail = describePodStatus(
+  const podStatusText = describePodStatus(
     items
       .toSorted((a, b) => a.metadata.creationTimestamp!.localeCompare(b.metadata.creationTimestamp!))
       .at(-1),
   );
   if (endCondition === undefined && items.length === 0)
     return waitingResult(`The Job ${name} has no pod yet. Its events show why.`);
-  if (endCondition === undefined) return waitingResult(`The Job ${name} is running. ${detail}`.trim());
-  if (endCondition.type === 'Complete') return doneResult(detail);
+  if (endCondition === undefined) return waitingResult(`The Job ${name} is running. ${podStatusText}`.trim());
+  if (endCondition.type === 'Complete') return doneResult(podStatusText);
   throw new RestoreFailure(
     'restore-run.job-failed',
-    `The Job ${name} failed. ${detail || (endCondition.message ?? '')}`,
+    `The Job ${name} failed. ${podStatusText || (endCondition.message ?? '')}`,
   );
 }
 
 /** The ticket is in a Secret, because more users can read Jobs than may read etcd's data. */
-async function provideTicket(
+async function createOrRenewTicketSecret(
   { kube, api, namespace, run, status }: StepContext,
   name: string,
   download: JobDescription['download'],
@@ -110,7 +113,8 @@ export async function removeJobs({ kube, namespace, run, plan }: StepContext): P
   }
   const pods = (await kube.list<Pod>(buildObjectPath('Pod', namespace), selector)).items;
   // The pods of a tenant restore are never force-deleted, because one that survived on a lost node could still write keys.
-  if (plan.destination.tenant === undefined) for (const pod of pods) await forceOutIfStuck(kube, pod);
+  if (plan.destination.tenant === undefined)
+    for (const pod of pods) await forceDeleteIfStuckTerminating(kube, pod);
   const [remainingObject] = [...pods, ...jobs];
   return remainingObject === undefined
     ? doneResult('The Jobs are deleted.')

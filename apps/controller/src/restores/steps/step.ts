@@ -45,7 +45,7 @@ export function warningResult(message: string, record?: StepResult['record']): S
 }
 
 /** Returns how long the current step has been running. */
-export function measureStepMs({ status }: StepContext): number {
+export function getStepElapsedMs({ status }: StepContext): number {
   return Date.now() - Date.parse(status.steps!.at(-1)!.startedAt);
 }
 
@@ -59,7 +59,7 @@ export function combineResults(results: readonly StepResult[], message: string):
 }
 
 /** Like `Promise.all`, but it waits for every task even if one fails, so that no request outlives its step. */
-export async function settleAll<Result>(tasks: readonly Promise<Result>[]): Promise<Result[]> {
+export async function awaitAllBeforeRethrowing<Result>(tasks: readonly Promise<Result>[]): Promise<Result[]> {
   await Promise.allSettled(tasks);
   return Promise.all(tasks);
 }

@@ -3,7 +3,7 @@ import {
   buildObjectPath,
   type StatefulSet,
   type Volume,
-  buildVolumePath,
+  buildPersistentVolumePath,
 } from '../../kube/workloads.ts';
 import { GROUP } from '../../resources/api-group.ts';
 import {
@@ -13,27 +13,27 @@ import {
   type RecordedVolume,
 } from '../../resources/restore-run.ts';
 import {
-  describeEtcdAccess,
-  describeTicketSource,
+  buildEtcdAccess,
+  buildTicketSource,
   type JobDescription,
   type PlanContext,
   VOLUME_MOUNT,
 } from '../job-manifest.ts';
 import { type Location, Placement } from '../placement.ts';
-import { chooseUsers } from '../choose-users.ts';
+import { getUsersMode } from '../choose-users.ts';
 import { RestoreFailure } from '../../restore-failure.ts';
 import {
-  bindVolume,
+  advanceVolumeBinding,
   type ClaimManifest,
-  listVolumes,
-  releaseClaim,
+  listRecordedVolumeNames,
+  deleteClaimAndRetainVolume,
   setReclaimPolicy,
 } from './bind-volume.ts';
-import { removeJobs, runJob } from './run-job.ts';
+import { removeJobs, createOrCheckJob } from './run-job.ts';
 import {
   combineResults,
   doneResult,
-  settleAll,
+  awaitAllBeforeRethrowing,
   type Step,
   type StepContext,
   type StepResult,
@@ -83,7 +83,7 @@ function buildInitialClusterSettings({ id, destination }: Plan): {
   return { initialCluster: entries.join(','), initialClusterToken: `restore-${id}` };
 }
 
-export function describeFillJob(context: PlanContext, index: number): JobDescription {
+export function buildFillJobDescription(context: PlanContext, index: number): JobDescription {
   const { plan } = context;
   const { name, dataDir, claim, nodes } = plan.destination.volumes!.members[index]!;
   const { cluster, store, snapshot, revision, bumpRevision } = plan.point;
@@ -91,13 +91,13 @@ export function describeFillJob(context: PlanContext, index: number): JobDescrip
     suffix: `fill-${index}`,
     task: {
       task: 'fill-volume',
-      source: describeTicketSource(context),
-      etcd: describeEtcdAccess(context),
+      source: buildTicketSource(context),
+      etcd: buildEtcdAccess(context),
       ...buildInitialClusterSettings(plan),
       name,
       bumpRevision,
       dataDir: `${VOLUME_MOUNT}/${dataDir}`,
-      users: chooseUsers(context.run),
+      users: getUsersMode(context.run),
       shareFiles: plan.pod.securityContext?.runAsUser === undefined,
     },
     download: { cluster, store, snapshot, revision, usersFrom: context.run.status?.usersFrom },
@@ -106,28 +106,35 @@ export function describeFillJob(context: PlanContext, index: number): JobDescrip
 }
 
 /** Writes the restore point to a new volume for each member, while etcd still serves. */
-export const fillVolumes: Step = async (context) => {
+export const restoreIntoNewVolumes: Step = async (context) => {
   const { kube, namespace, plan } = context;
   const { members } = plan.destination.volumes!;
-  const results = await settleAll(
+  const results = await awaitAllBeforeRethrowing(
     members.map(async (member, index) => {
       const claim = buildNewClaim(plan, member);
       if ((await readClaim(context, claim.metadata.name)) === undefined)
         await kube.create(buildObjectPath('PersistentVolumeClaim', namespace), claim);
-      return runJob(context, describeFillJob(context, index));
+      return createOrCheckJob(context, buildFillJobDescription(context, index));
     }),
   );
   const result = combineResults(results, `Filled ${members.length} new volumes.`);
   return result.isDone
     ? {
         ...result,
-        record: { volumes: await settleAll(members.map((member) => recordVolumes(context, member))) },
+        record: {
+          volumes: await awaitAllBeforeRethrowing(
+            members.map((member) => readOldAndRestoredVolumes(context, member)),
+          ),
+        },
       }
     : result;
 };
 
-async function recordVolumes(context: StepContext, { claim, volume }: MemberPlan): Promise<MemberVolumes> {
-  const readVolume = (name: string): Promise<Volume> => context.kube.get(buildVolumePath(name));
+async function readOldAndRestoredVolumes(
+  context: StepContext,
+  { claim, volume }: MemberPlan,
+): Promise<MemberVolumes> {
+  const readVolume = (name: string): Promise<Volume> => context.kube.get(buildPersistentVolumePath(name));
   const toRecordedVolume = ({ metadata, spec }: Volume): RecordedVolume => ({
     name: metadata.name,
     reclaimPolicy: spec.persistentVolumeReclaimPolicy,
@@ -146,17 +153,22 @@ async function recordVolumes(context: StepContext, { claim, volume }: MemberPlan
 }
 
 /** Compares the places of the new volumes with those of the old ones, and with the members' scheduling rules. */
-export const checkZones: Step = async ({ kube, namespace, plan, status }) => {
+export const checkNewVolumePlacement: Step = async ({ kube, namespace, plan, status }) => {
   const set = await kube.get<StatefulSet>(
     buildObjectPath('StatefulSet', namespace, plan.destination.volumes!.statefulSet.name),
   );
-  const locateVolume = async ({ name }: RecordedVolume): Promise<Location> =>
-    (await kube.find<Volume>(buildVolumePath(name)))?.spec.nodeAffinity?.required?.nodeSelectorTerms;
-  const oldVolumes = await settleAll(status.volumes!.flatMap((each) => each.old ?? []).map(locateVolume));
-  const restoredLocations = await settleAll(status.volumes!.map((each) => locateVolume(each.restored)));
+  const readVolumeNodeAffinity = async ({ name }: RecordedVolume): Promise<Location> =>
+    (await kube.find<Volume>(buildPersistentVolumePath(name)))?.spec.nodeAffinity?.required
+      ?.nodeSelectorTerms;
+  const oldLocations = await awaitAllBeforeRethrowing(
+    status.volumes!.flatMap((each) => each.old ?? []).map(readVolumeNodeAffinity),
+  );
+  const restoredLocations = await awaitAllBeforeRethrowing(
+    status.volumes!.map((each) => readVolumeNodeAffinity(each.restored)),
+  );
   const placement = await Placement.read(kube, set);
   const problem =
-    placement.findObstacle(restoredLocations) ?? placement.findLostSpread(oldVolumes, restoredLocations);
+    placement.findObstacle(restoredLocations) ?? placement.findLostSpread(oldLocations, restoredLocations);
   if (problem === undefined)
     return doneResult('The members can start on the new volumes, which are as spread as the old ones.');
   throw new RestoreFailure(
@@ -181,18 +193,18 @@ export const swapVolumes: Step = (context) =>
   moveVolumesWhileStopped(context, 'The members have the new volumes.', (member, { restored }) => {
     const { revision, bumpRevision } = context.plan.point;
     const claim = buildMemberClaim(member, { [START_REVISION]: String(revision + bumpRevision) });
-    return bindVolume(context, restored.name, claim);
+    return advanceVolumeBinding(context, restored.name, claim);
   });
 
-export const putBackVolumes: Step = (context) =>
+export const rollBackVolumeSwap: Step = (context) =>
   moveVolumesWhileStopped(
     context,
     'The members have their old volumes.',
     async (member, { old, restored }) => {
-      if (old !== undefined) return bindVolume(context, old.name, buildMemberClaim(member));
+      if (old !== undefined) return advanceVolumeBinding(context, old.name, buildMemberClaim(member));
       const claim = await readClaim(context, member.claim);
       if (claim?.spec.volumeName !== restored.name) return doneResult('');
-      await releaseClaim(context.kube, claim);
+      await deleteClaimAndRetainVolume(context.kube, claim);
       return waitingResult(`Waiting until the claim ${member.claim} is deleted.`);
     },
   );
@@ -212,11 +224,11 @@ export const verifyCluster: Step = async (context) => {
   // A client that something has started again must not use data that may still be rolled back.
   const stopResult = await stopClients(context);
   if (!stopResult.isDone) return stopResult;
-  return runJob(context, {
+  return createOrCheckJob(context, {
     suffix: 'verify',
     task: {
       task: 'verify-cluster',
-      etcd: describeEtcdAccess(context),
+      etcd: buildEtcdAccess(context),
       ...buildInitialClusterSettings(context.plan),
       timeoutSeconds: Math.ceil(context.run.spec.stepTimeoutSeconds / 2),
     },
@@ -224,7 +236,7 @@ export const verifyCluster: Step = async (context) => {
 };
 
 /** Binds the volumes that etcd no longer uses to spare claims, and gives all volumes their reclaim policies back. */
-export function keepUnusedVolumes(unused: 'old' | 'restored'): Step {
+export function createKeepUnusedVolumesStep(unused: 'old' | 'restored'): Step {
   return async (context) => {
     const { plan } = context;
     const role = unused === 'old' ? 'before' : 'restore';
@@ -234,7 +246,7 @@ export function keepUnusedVolumes(unused: 'old' | 'restored'): Step {
       if (volume === undefined) return doneResult('');
       const name = buildSpareClaimName(plan, claim, role);
       keptNames.push(name);
-      return bindVolume(context, volume.name, {
+      return advanceVolumeBinding(context, volume.name, {
         metadata: { name, labels: buildSpareClaimLabels(plan, role) },
         spec: claimSpec,
       });
@@ -253,8 +265,8 @@ export function keepUnusedVolumes(unused: 'old' | 'restored'): Step {
 /** Records the volumes that are left without a claim, because nothing else would ever delete them. */
 export const findReleasedVolumes: Step = async ({ kube, namespace, status }) => {
   const releasedVolumes: string[] = [];
-  for (const name of listVolumes(status)) {
-    const volume = await kube.find<Volume>(buildVolumePath(name));
+  for (const name of listRecordedVolumeNames(status)) {
+    const volume = await kube.find<Volume>(buildPersistentVolumePath(name));
     if (volume?.spec.claimRef?.namespace === namespace && volume.status?.phase !== 'Bound')
       releasedVolumes.push(name);
   }
@@ -280,7 +292,8 @@ async function resetReclaimPolicies(context: StepContext): Promise<void> {
   for (const recordedVolume of (context.status.volumes ?? []).flatMap(({ old, restored }) =>
     [old ?? [], restored].flat(),
   )) {
-    const claimRef = (await context.kube.find<Volume>(buildVolumePath(recordedVolume.name)))?.spec.claimRef;
+    const claimRef = (await context.kube.find<Volume>(buildPersistentVolumePath(recordedVolume.name)))?.spec
+      .claimRef;
     const claim = claimRef && (await readClaim(context, claimRef.name));
     if (
       claim !== undefined &&
@@ -295,7 +308,7 @@ function forEachMember(
   { plan, status }: StepContext,
   act: (member: MemberPlan, volumes: MemberVolumes) => Promise<StepResult>,
 ): Promise<StepResult[]> {
-  return settleAll(
+  return awaitAllBeforeRethrowing(
     plan.destination.volumes!.members.map((member, index) => act(member, status.volumes![index]!)),
   );
 }

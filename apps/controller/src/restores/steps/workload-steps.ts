@@ -2,8 +2,15 @@ import { type KubeRequests } from '../../kube/kube-client.ts';
 import { formatSelector, buildObjectPath, type Pod, type Workload } from '../../kube/workloads.ts';
 import { type Destination, type Pause, type Scalable } from '../../resources/restore-run.ts';
 import { findOwner } from '../../products/product-steps.ts';
-import { deletePod, forceOutIfStuck, isStranded } from './end-pods.ts';
-import { combineResults, doneResult, settleAll, type Step, type StepResult, waitingResult } from './step.ts';
+import { deletePod, forceDeleteIfStuckTerminating, isTerminatingOnLostNode } from './end-pods.ts';
+import {
+  combineResults,
+  doneResult,
+  awaitAllBeforeRethrowing,
+  type Step,
+  type StepResult,
+  waitingResult,
+} from './step.ts';
 
 const DRY_RUN = '?dryRun=All';
 
@@ -18,20 +25,24 @@ export const resumeOperator: Step = async ({ kube, plan: { destination } }) => {
 };
 
 export const stopClients: Step = async ({ kube, plan: { destination } }) => {
-  const results = await settleAll(destination.clients.map((client) => stopWorkload(kube, client, 'client')));
+  const results = await awaitAllBeforeRethrowing(
+    destination.clients.map((client) => stopWorkload(kube, client, 'client')),
+  );
   return combineResults(results, describeWorkloads('Stopped', destination.clients));
 };
 
 export const startClients: Step = async ({ kube, plan: { destination } }) => {
-  await settleAll(destination.clients.map((client) => scaleWorkload(kube, client, client.replicas)));
+  await awaitAllBeforeRethrowing(
+    destination.clients.map((client) => scaleWorkload(kube, client, client.replicas)),
+  );
   return doneResult(describeWorkloads('Started', destination.clients));
 };
 
 /** This step runs after the operator is resumed, because a client may need the operator to recreate its etcd user. */
-export const awaitClients: Step = async ({ kube, run, plan: { destination } }) => {
+export const awaitClientsReady: Step = async ({ kube, run, plan: { destination } }) => {
   if (run.metadata.deletionTimestamp !== undefined)
     return doneResult('The run was deleted, so it does not wait for the clients.');
-  const results = await settleAll(
+  const results = await awaitAllBeforeRethrowing(
     destination.clients.map(async ({ kind, namespace, name, replicas }) => {
       const workload = await kube.find<Workload>(buildObjectPath(kind, namespace, name));
       const isServing = workload === undefined || replicas === 0 || (workload.status?.readyReplicas ?? 0) > 0;
@@ -56,7 +67,7 @@ export const startEtcd: Step = async ({ kube, plan }) => {
  *
  * @throws ControllerError
  */
-export async function rehearseStop(
+export async function dryRunPauseAndScaleDown(
   kube: KubeRequests,
   { pauses, clients, volumes }: Destination,
 ): Promise<void> {
@@ -97,11 +108,11 @@ async function stopWorkload(
   for (const pod of pods) {
     // With `OrderedReady`, Kubernetes deletes no pod while another one is unhealthy.
     if (kind === 'StatefulSet' && pod.metadata.deletionTimestamp === undefined) await deletePod(kube, pod);
-    if (role === 'etcd') await forceOutIfStuck(kube, pod);
-    if (role === 'etcd' || !(await isStranded(kube, pod))) remainingPods.push(pod.metadata.name);
+    if (role === 'etcd') await forceDeleteIfStuckTerminating(kube, pod);
+    if (role === 'etcd' || !(await isTerminatingOnLostNode(kube, pod))) remainingPods.push(pod.metadata.name);
   }
   if (remainingPods.length === 0) return doneResult(describeWorkloads('Stopped', [scalable]));
-  return waitingResult(`Waiting for these pods to end: ${formatList(remainingPods)}.`);
+  return waitingResult(`Waiting for these pods to end: ${formatTruncatedList(remainingPods)}.`);
 }
 
 /** @returns the workload as it was before, or undefined if it no longer exists */
@@ -137,19 +148,19 @@ async function setPauseField(
 }
 
 function describePauses(verb: string, pauses: readonly Pause[]): string {
-  return pauses.length === 0 ? '' : `${verb} ${formatList(pauses.map(({ object }) => object))}.`;
+  return pauses.length === 0 ? '' : `${verb} ${formatTruncatedList(pauses.map(({ object }) => object))}.`;
 }
 
 function describeWorkloads(verb: string, workloads: readonly Scalable[]): string {
   return workloads.length === 0
     ? 'The plan has no clients.'
-    : `${verb} ${formatList(workloads.map(({ kind, name }) => `${kind} ${name}`))}.`;
+    : `${verb} ${formatTruncatedList(workloads.map(({ kind, name }) => `${kind} ${name}`))}.`;
 }
 
 const MAX_NAMED = 5;
 
 /** Lists only the first few names, because a shared etcd can have hundreds of tenants. */
-export function formatList(names: readonly string[]): string {
+export function formatTruncatedList(names: readonly string[]): string {
   return (
     names.slice(0, MAX_NAMED).join(', ') +
     (names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '')

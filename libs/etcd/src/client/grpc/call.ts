@@ -60,7 +60,7 @@ export function startCall(
   metadata: OutgoingHttpHeaders,
   staysOpen = false,
 ): Call {
-  const answer = session.request({
+  const responseStream = session.request({
     ':method': 'POST',
     ':path': path,
     'content-type': 'application/grpc',
@@ -70,17 +70,17 @@ export function startCall(
   });
   const prefix = Buffer.alloc(PREFIX_BYTES);
   prefix.writeUInt32BE(request.length, 1);
-  answer.write(Buffer.concat([prefix, request]));
-  if (staysOpen) answer.once('end', () => answer.end());
-  else answer.end();
+  responseStream.write(Buffer.concat([prefix, request]));
+  if (staysOpen) responseStream.once('end', () => responseStream.end());
+  else responseStream.end();
   return {
-    answer,
-    status: waitForStatus(answer, session),
-    cancel: () => answer.close(loadHttp2().constants.NGHTTP2_CANCEL),
+    answer: responseStream,
+    status: waitForStatus(responseStream, session),
+    cancel: () => responseStream.close(loadHttp2().constants.NGHTTP2_CANCEL),
   };
 }
 
-function waitForStatus(answer: ClientHttp2Stream, session: ClientHttp2Session): Promise<GrpcStatus> {
+function waitForStatus(responseStream: ClientHttp2Stream, session: ClientHttp2Session): Promise<GrpcStatus> {
   return new Promise((resolve) => {
     let headers: AnswerHeaders = {};
     let reportedStatus: GrpcStatus | undefined;
@@ -90,13 +90,13 @@ function waitForStatus(answer: ClientHttp2Stream, session: ClientHttp2Session): 
       reportedStatus = parseStatus(headers);
     };
     // A call that fails immediately has its status in the response headers and no trailers.
-    answer.on('response', mergeHeaders);
-    answer.on('trailers', mergeHeaders);
-    answer.on('error', (error) => {
+    responseStream.on('response', mergeHeaders);
+    responseStream.on('trailers', mergeHeaders);
+    responseStream.on('error', (error) => {
       connectionError = error as Error;
     });
-    answer.on('close', () =>
-      resolve(reportedStatus ?? inferStatus(answer, session, headers, connectionError)),
+    responseStream.on('close', () =>
+      resolve(reportedStatus ?? inferStatus(responseStream, session, headers, connectionError)),
     );
   });
 }
@@ -112,20 +112,27 @@ function parseStatus(headers: AnswerHeaders): GrpcStatus | undefined {
 }
 
 function inferStatus(
-  answer: ClientHttp2Stream,
+  responseStream: ClientHttp2Stream,
   session: ClientHttp2Session,
   { ':status': httpStatus }: AnswerHeaders,
-  lost: Error | undefined,
+  connectionError: Error | undefined,
 ): GrpcStatus {
   if (httpStatus !== undefined && httpStatus !== 200) return mapHttpStatus(httpStatus);
   const { NGHTTP2_NO_ERROR, NGHTTP2_CANCEL, NGHTTP2_REFUSED_STREAM } = loadHttp2().constants;
   // Node also reports CANCEL when the underlying connection is lost.
-  if (session.destroyed || answer.rstCode === NGHTTP2_CANCEL || answer.rstCode === NGHTTP2_REFUSED_STREAM) {
-    return { code: GRPC.UNAVAILABLE, details: lost?.message ?? 'the connection was lost' };
+  if (
+    session.destroyed ||
+    responseStream.rstCode === NGHTTP2_CANCEL ||
+    responseStream.rstCode === NGHTTP2_REFUSED_STREAM
+  ) {
+    return { code: GRPC.UNAVAILABLE, details: connectionError?.message ?? 'the connection was lost' };
   }
-  return answer.rstCode === NGHTTP2_NO_ERROR
+  return responseStream.rstCode === NGHTTP2_NO_ERROR
     ? { code: GRPC.INTERNAL, details: 'the response ended without a status' }
-    : { code: GRPC.INTERNAL, details: lost?.message ?? `the stream was reset with code ${answer.rstCode}` };
+    : {
+        code: GRPC.INTERNAL,
+        details: connectionError?.message ?? `the stream was reset with code ${responseStream.rstCode}`,
+      };
 }
 
 function percentDecode(message: string): string {
@@ -137,12 +144,12 @@ function percentDecode(message: string): string {
 }
 
 /** Returns the single message of a successful unary response, without copying it. */
-export function extractSingleMessage(answer: Buffer): Buffer {
-  if (answer.length < PREFIX_BYTES) throw malformedResponseError('no message');
-  if (answer[0] !== 0) throw malformedResponseError('an unexpected compressed message');
-  const length = answer.readUInt32BE(1);
-  if (answer.length !== PREFIX_BYTES + length) throw malformedResponseError('not exactly one message');
-  return answer.subarray(PREFIX_BYTES);
+export function extractSingleMessage(responseBytes: Buffer): Buffer {
+  if (responseBytes.length < PREFIX_BYTES) throw malformedResponseError('no message');
+  if (responseBytes[0] !== 0) throw malformedResponseError('an unexpected compressed message');
+  const length = responseBytes.readUInt32BE(1);
+  if (responseBytes.length !== PREFIX_BYTES + length) throw malformedResponseError('not exactly one message');
+  return responseBytes.subarray(PREFIX_BYTES);
 }
 
 /** The initial buffer size, which is enough for almost all responses. */

@@ -8,10 +8,10 @@ import { PREFIX_BYTES } from './call.ts';
  * @throws EtcdError `etcd.too-much` for a message longer than `maxBytes`; `etcd.bad-response`
  */
 export async function* readMessages(
-  answer: AsyncIterable<Buffer>,
+  responseStream: AsyncIterable<Buffer>,
   maxBytes: number,
 ): AsyncGenerator<Buffer, void, undefined> {
-  const parts = answer[Symbol.asyncIterator]();
+  const parts = responseStream[Symbol.asyncIterator]();
   const prefix = Buffer.alloc(PREFIX_BYTES);
   let message = prefix;
   let filledBytes = 0;

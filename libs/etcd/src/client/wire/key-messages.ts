@@ -131,13 +131,13 @@ function decodeRangeResponse(message: Uint8Array): RangeResponse {
     },
     bytes(field, value) {
       if (field === 1) response.header = decodeHeader(value);
-      else if (field === 2) response.keys.push(decodeKey(value));
+      else if (field === 2) response.keys.push(decodeKeyValue(value));
     },
   });
   return response;
 }
 
-function decodeKey(message: Uint8Array): StoredKey {
+function decodeKeyValue(message: Uint8Array): StoredKey {
   const storedKey: { -readonly [Field in keyof StoredKey]: StoredKey[Field] } = {
     key: new Uint8Array(),
     createRevision: 0n,

@@ -118,7 +118,7 @@ export const MEMBER_LIST: Method<{ linearizable: boolean }, MemberListResponse> 
       },
     });
     // Limit the total too, because the client may connect to all these URLs at once.
-    assertListLength(response.members.flatMap(({ clientUrls }) => clientUrls));
+    requireListWithinLimit(response.members.flatMap(({ clientUrls }) => clientUrls));
     return response;
   },
 };
@@ -126,14 +126,14 @@ export const MEMBER_LIST: Method<{ linearizable: boolean }, MemberListResponse> 
 export const MEMBER_ADD_LEARNER: Method<{ peerUrls: readonly string[] }, WithHeader> = {
   path: '/etcdserverpb.Cluster/MemberAdd',
   encode: ({ peerUrls }) => encodeMessage([...peerUrls.map((url) => [1, url] as const), [2, true]]),
-  decode: decodeWithHeader,
+  decode: decodeHeaderOnlyResponse,
 };
 
 export const MEMBER_PROMOTE = defineMemberChangeMethod('/etcdserverpb.Cluster/MemberPromote');
 export const MEMBER_REMOVE = defineMemberChangeMethod('/etcdserverpb.Cluster/MemberRemove');
 
 function defineMemberChangeMethod(path: string): Method<{ id: bigint }, WithHeader> {
-  return { path, encode: ({ id }) => encodeMessage([[1, id]]), decode: decodeWithHeader };
+  return { path, encode: ({ id }) => encodeMessage([[1, id]]), decode: decodeHeaderOnlyResponse };
 }
 
 export const ALARM: Method<undefined, AlarmResponse> = {
@@ -161,7 +161,7 @@ export const DISARM: Method<AlarmMessage, WithHeader> = {
       [2, memberId],
       [3, BigInt(type)],
     ]),
-  decode: decodeWithHeader,
+  decode: decodeHeaderOnlyResponse,
 };
 
 /** A linearizable read that returns no key or value. Only its response header is used. */
@@ -172,7 +172,7 @@ export const RANGE_ONE: Method<{ key: Uint8Array }, WithHeader> = {
       [1, key],
       [9, true],
     ]),
-  decode: decodeWithHeader,
+  decode: decodeHeaderOnlyResponse,
 };
 
 /** Counts the keys at a revision without returning them. */
@@ -242,7 +242,7 @@ export const AUTHENTICATE: Method<{ user: string; password: string }, WithHeader
   },
 };
 
-function decodeWithHeader(message: Uint8Array): WithHeader {
+function decodeHeaderOnlyResponse(message: Uint8Array): WithHeader {
   let header = createEmptyHeader();
   readFields(message, {
     bytes(field, value) {
@@ -296,10 +296,10 @@ const MAX_LIST_LENGTH = 100;
 
 function pushBounded<Item>(list: Item[], item: Item): void {
   list.push(item);
-  assertListLength(list);
+  requireListWithinLimit(list);
 }
 
-function assertListLength(list: readonly unknown[]): void {
+function requireListWithinLimit(list: readonly unknown[]): void {
   if (list.length > MAX_LIST_LENGTH) {
     throw new EtcdError(
       'etcd.bad-response',

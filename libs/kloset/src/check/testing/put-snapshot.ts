@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { combineCrc32c, crc32c, StatusHash } from '@etcd-kloset/mvcc';
 import { encodeBlocksPayload, encodeBucketsPayload } from '../../format/bucket-and-block-payloads.ts';
-import { chunkName, newTimestampedId, snapshotName, tableName } from '../../format/object-names.ts';
+import { chunkName, newTimestampedId, snapshotRecordName, tableName } from '../../format/object-names.ts';
 import { encodeRowsPayload, type PayloadSections } from '../../format/rows-payload.ts';
 import { type NeededObject, type RowChunk, type SnapshotMap } from '../../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../../format/snapshot-summary.ts';
@@ -80,7 +80,7 @@ export async function putSnapshot(test: TestStore, options: PutSnapshotOptions):
   const final = options.change?.(parts) ?? parts;
   rowsBySnapshot.set(final, rows);
   await store.storage.put(
-    snapshotName(cluster.id, final.summary.id),
+    snapshotRecordName(cluster.id, final.summary.id),
     encryptRecord(ring, cluster.id, final.summary, final.map, final.needs),
   );
   return final;

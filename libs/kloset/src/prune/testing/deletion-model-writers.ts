@@ -74,7 +74,7 @@ function acknowledge(next: State, actor: number, snapshot: number): void {
   next.set(actor === COPY ? [DONE, 0] : [DONE, 0, 0], actor);
 }
 
-/** Models `listAfterCommit`. The actor's timer began when it wrote its record. */
+/** Models `listObjectsAfterCommit`. The actor's timer began when it wrote its record. */
 function verifyStep(rule: Safeguards, state: State, actor: number, snapshot: number, visit: Visit): void {
   const flagAge = state[DATA_FLAG] === NEVER ? 0 : state[DATA_FLAG]!;
   const age = state[actor + AGE]!;

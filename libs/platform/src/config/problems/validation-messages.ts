@@ -23,12 +23,12 @@ export function toFindings(
     const path = issue.path.map((segment) => (typeof segment === 'number' ? segment : String(segment)));
     if (issue.code === 'unrecognized_keys') {
       return issue.keys.map((key) =>
-        isPrintableKey(key)
+        isKeySafeToShow(key)
           ? { path: [...path, key], message: describeUnknownKey(key, keysAt(path)) }
           : { path, message: INVALID_KEY },
       );
     }
-    if (issue.code === 'invalid_key' && !isPrintableKey(String(path.at(-1))))
+    if (issue.code === 'invalid_key' && !isKeySafeToShow(String(path.at(-1))))
       return [{ path: path.slice(0, -1), message: INVALID_KEY }];
     return [{ path, message: describeIssue(issue, getAtPath(input, path)) }];
   });
@@ -40,7 +40,7 @@ export function toFindings(
  */
 const INVALID_KEY = 'has an invalid key. Is there a space after every colon?';
 
-function isPrintableKey(key: string): boolean {
+function isKeySafeToShow(key: string): boolean {
   return /^[\w.-]{1,60}$/.test(key);
 }
 
@@ -87,10 +87,10 @@ function explainIssue(issue: z.core.$ZodIssue, input: unknown): string {
 }
 
 function describeExpectedType(expected: string, input: unknown): string {
-  const isPlain = typeof input === 'number' || typeof input === 'boolean';
+  const isNumberOrBoolean = typeof input === 'number' || typeof input === 'boolean';
   switch (expected) {
     case 'string':
-      return isPlain ? 'a text: put it in quotes' : 'a text';
+      return isNumberOrBoolean ? 'a text: put it in quotes' : 'a text';
     case 'number':
     case 'int':
       return 'a whole number';

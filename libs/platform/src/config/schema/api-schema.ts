@@ -21,7 +21,7 @@ export const entryNameSchema = () =>
       'must consist of up to 64 letters, digits, dots, dashes and underscores, with a letter or a digit at both ends',
   });
 
-const limitedTo = labelsSchema.optional();
+const clusterLabelsSchema = labelsSchema.optional();
 
 /** The permissions of an API key or of an OpenID Connect group. */
 const permissionFields = {
@@ -29,7 +29,9 @@ const permissionFields = {
     description:
       'One role, or a list such as `[operator, reader]`. A viewer sees clusters and backups. An operator can also back up, cancel and download. An admin can also change clusters. A reader is a viewer that can also read the keys and values in snapshots.',
   }),
-  clusters: limitedTo.meta({ description: 'Limits access to clusters that have all of these labels.' }),
+  clusters: clusterLabelsSchema.meta({
+    description: 'Limits access to clusters that have all of these labels.',
+  }),
   secretsFolder: secretsSubfolderSchema()
     .optional()
     .meta({
@@ -53,7 +55,7 @@ const permissionFields = {
 };
 
 const { role, ...limits } = permissionFields;
-const asOfKey = { description: 'The same as the setting of this name in `api.keys`.' };
+const sameAsApiKeyMeta = { description: 'The same as the setting of this name in `api.keys`.' };
 
 const apiKey = z.strictObject({
   name: entryNameSchema().meta({ description: 'Identifies the caller in logs and events.' }),
@@ -110,11 +112,11 @@ const openid = z
             description: 'The group name as the provider reports it.',
             examples: ['etcd-admins'],
           }),
-          role: role.meta(asOfKey),
-          clusters: limits.clusters.meta(asOfKey),
-          secretsFolder: limits.secretsFolder.meta(asOfKey),
-          keyPrefixes: limits.keyPrefixes.meta(asOfKey),
-          showSecrets: limits.showSecrets.meta(asOfKey),
+          role: role.meta(sameAsApiKeyMeta),
+          clusters: limits.clusters.meta(sameAsApiKeyMeta),
+          secretsFolder: limits.secretsFolder.meta(sameAsApiKeyMeta),
+          keyPrefixes: limits.keyPrefixes.meta(sameAsApiKeyMeta),
+          showSecrets: limits.showSecrets.meta(sameAsApiKeyMeta),
         }),
       )
       .min(1)

@@ -1,4 +1,4 @@
-import { isEndpointPattern } from '@etcd-kloset/etcd';
+import { isValidEndpointPattern } from '@etcd-kloset/etcd';
 import * as z from 'zod';
 import { ENDPOINT_PATTERN_RULE, labelsSchema } from '../definition-schema.ts';
 import { findUrlProblem } from './api-schema.ts';
@@ -45,7 +45,9 @@ const rule = z.strictObject({
       textSchema({
         longest: 230,
         problemOf: (pattern) =>
-          isEndpointPattern(pattern.replaceAll('{namespace}', 'shop')) ? undefined : ENDPOINT_PATTERN_RULE,
+          isValidEndpointPattern(pattern.replaceAll('{namespace}', 'shop'))
+            ? undefined
+            : ENDPOINT_PATTERN_RULE,
       }),
     )
     .max(100)

@@ -10,7 +10,7 @@ import {
 } from './retention-schema.ts';
 import { filePathSchema, textSchema } from './scalars.ts';
 
-const storeKey = z
+const storeNameKeySchema = z
   .string()
   .refine(
     (name) => storeName.safeParse(name).success,
@@ -77,10 +77,10 @@ const azblobSchema = z
 
 export const storesSchema = z
   .record(
-    storeKey,
+    storeNameKeySchema,
     z.strictObject({
       url: textSchema({
-        problemOf: findAddressProblem,
+        problemOf: findStoreUrlProblem,
       }).meta({
         description: 'Where the store is: a folder, or a URL.',
         examples: ['/srv/backups/etcd', ...REMOTE_BACKENDS.map(({ example }) => example)],
@@ -132,7 +132,7 @@ const SCHEMES = Object.values(STORAGE_BACKENDS)
   .join(', ')
   .replace(/, (?!.*,)/, ' or ');
 
-function findAddressProblem(url: string): string | undefined {
+function findStoreUrlProblem(url: string): string | undefined {
   const otherToolAddress = recogniseOtherToolAddress(url);
   if (otherToolAddress !== undefined)
     return `${otherToolAddress.problem}${otherToolAddress.equivalent === undefined ? '' : `: use ${otherToolAddress.equivalent} instead`}`;

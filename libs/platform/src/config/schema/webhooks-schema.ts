@@ -88,10 +88,10 @@ const KEYS_OF_FORMATS = [
 export function findWebhookMistakes(webhook: Webhook): [key: string, message: string][] {
   const { format, url, urlFile } = webhook;
   const mistakes: [string, string][] = [];
-  for (const [key, owner, isRequired] of KEYS_OF_FORMATS) {
-    if (format !== owner && webhook[key] !== undefined)
-      mistakes.push([key, `is for the format ${owner} only.`]);
-    if (format === owner && isRequired && webhook[key] === undefined)
+  for (const [key, formatOfKey, isRequired] of KEYS_OF_FORMATS) {
+    if (format !== formatOfKey && webhook[key] !== undefined)
+      mistakes.push([key, `is for the format ${formatOfKey} only.`]);
+    if (format === formatOfKey && isRequired && webhook[key] === undefined)
       mistakes.push([key, `is missing: the format ${format} needs it.`]);
   }
   const problem = url === undefined ? undefined : findWebhookUrlProblem(url, format);
@@ -120,7 +120,7 @@ export function findWebhookUrlProblem(url: string, format: Format): string | und
 }
 
 /** The paths of a webhook's secret files, keyed by the name of the setting. */
-export function listWebhookFiles(
+export function getWebhookFilesBySetting(
   webhook: Pick<Webhook, 'urlFile' | 'secretFile' | 'routingKeyFile' | 'headersFile'> & {
     readonly email?: { readonly passwordFile?: string | undefined } | undefined;
   },

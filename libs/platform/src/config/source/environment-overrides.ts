@@ -35,8 +35,7 @@ export const VARIABLE_ALIASES: Readonly<Record<string, string>> = {
 
 /**
  * Finds environment variables that have the prefix of a configuration section but match no setting. They are probably
- * typos. Other variables with
- * our prefix belong to the CLI.
+ * typos. Other variables with our prefix belong to the CLI.
  */
 export function findUnknownVariables(settings: readonly Setting[], names: readonly string[]): string[] {
   const knownVariables = new Set(settings.map(({ variable }) => variable));

@@ -8,7 +8,7 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 /** The value of a variable of the environment; undefined when it is not set. @throws PlatformError */
 export type Variables = (name: string) => string | undefined;
 
-const LARGEST_BYTES = 1 << 20;
+const MAX_SECRET_FILE_BYTES = 1 << 20;
 
 /**
  * Looks up environment variables. If NAME is unset and NAME_FILE is set, the value is read from that file, as
@@ -30,7 +30,7 @@ export function createVariableLookup(environment: Environment): Variables {
  */
 export function readSecretSync(file: string, namedBy: string): string {
   try {
-    if (statSync(file).size > LARGEST_BYTES) throw new Error('it is larger than 1 MiB');
+    if (statSync(file).size > MAX_SECRET_FILE_BYTES) throw new Error('it is larger than 1 MiB');
     const text = decodeText(readFileSync(file), { guess: false });
     if (text === undefined) throw new Error('it is not text in UTF-8');
     return withoutLineEnding(text);

@@ -56,7 +56,7 @@ export function parseYamlSource(text: string, variables: Variables): Source {
   visit(document, {
     Scalar(key, node, ancestors) {
       if (node.type === 'PLAIN' && typeof node.value === 'string')
-        node.value = node.value.replace(UNSEEN_AT_ENDS, '');
+        node.value = node.value.replace(INVISIBLE_AT_ENDS, '');
       if (key === 'key') {
         // This key would change the object's prototype.
         if (node.value === '__proto__')
@@ -98,7 +98,7 @@ export function parseYamlSource(text: string, variables: Variables): Source {
 /** Unicode spaces that text from web pages can contain. */
 const ODD_SPACE = /(?! )\p{Zs}/gu;
 /** Invisible characters at the ends of a plain scalar, which YAML would keep. */
-const UNSEEN_AT_ENDS = /^[\s\p{Cf}]+|[\s\p{Cf}]+$/gu;
+const INVISIBLE_AT_ENDS = /^[\s\p{Cf}]+|[\s\p{Cf}]+$/gu;
 /** Matches a line's indentation, list dashes, key and the spaces after the colon. */
 const LINE_BEGINNING = /^([^\S\n]*(?:-[^\S\n]+)*)(?:([^\s"'#:][^"'#:\n]*|"[^"\n]*"|'[^'\n]*')(:[^\S\n]+))?/gm;
 

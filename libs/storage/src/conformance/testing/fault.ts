@@ -1,4 +1,4 @@
-import { listInfos } from '../check.ts';
+import { listObjectInfos } from '../check.ts';
 import { StorageError } from '../../storage-error.ts';
 import { type ObjectInfo, type Storage } from '../../storage.ts';
 import { type LocalPlace } from '../../local/testing/local-test-folder.ts';
@@ -29,7 +29,7 @@ export function withAlteredListings(
     ...storage,
     async *list(prefix, options) {
       options?.signal?.throwIfAborted();
-      yield* await change(await listInfos(storage, prefix), prefix);
+      yield* await change(await listObjectInfos(storage, prefix), prefix);
     },
   };
 }

@@ -1,4 +1,4 @@
-import { listInfos } from '../check.ts';
+import { listObjectInfos } from '../check.ts';
 import { StorageError } from '../../storage-error.ts';
 import { type ObjectInfo } from '../../storage.ts';
 import { type Fault, withAlteredListings, notFoundError } from './fault.ts';
@@ -19,7 +19,7 @@ export const listFaults: readonly Fault[] = [
     broken: (storage) => ({
       ...storage,
       async *list(prefix, options) {
-        for (const info of await listInfos(storage, prefix)) {
+        for (const info of await listObjectInfos(storage, prefix)) {
           if ((await storage.stat(info.name, options)) === undefined) throw notFoundError();
           yield info;
         }
@@ -78,7 +78,7 @@ export const listFaults: readonly Fault[] = [
     broken: (storage) => ({
       ...storage,
       async folders(prefix) {
-        const rests = (await listInfos(storage, prefix)).map(({ name }) => name.slice(prefix.length));
+        const rests = (await listObjectInfos(storage, prefix)).map(({ name }) => name.slice(prefix.length));
         return [...new Set(rests.map((rest) => rest.split('/', 1)[0]!))].sort();
       },
     }),
@@ -89,7 +89,7 @@ export const listFaults: readonly Fault[] = [
     broken: (storage) => ({
       ...storage,
       async folders(prefix) {
-        const rests = (await listInfos(storage, prefix)).map(({ name }) => name.slice(prefix.length));
+        const rests = (await listObjectInfos(storage, prefix)).map(({ name }) => name.slice(prefix.length));
         return [...new Set(rests.filter((rest) => rest.includes('/')).map((rest) => rest.split('/', 1)[0]!))];
       },
     }),

@@ -1,4 +1,4 @@
-import { listInfos } from '../check.ts';
+import { listObjectInfos } from '../check.ts';
 import { type Fault, notFoundError } from './fault.ts';
 
 export const readFaults: readonly Fault[] = [
@@ -94,7 +94,7 @@ export const readFaults: readonly Fault[] = [
     broken: (storage) => ({
       ...storage,
       async delete(name) {
-        for (const info of await listInfos(storage, '')) {
+        for (const info of await listObjectInfos(storage, '')) {
           if (info.name.startsWith(name)) await storage.delete(info.name);
         }
       },
