@@ -8,6 +8,6 @@ import { pathToFileURL } from 'node:url';
 /** The folder is inside the repository, so that Node can resolve packages from it. */
 export const BUNDLED_THREADS = path.resolve(import.meta.dirname, '../../.cache/threads-under-test');
 
-export function workerUrl(name: string): URL {
+export function getWorkerUrl(name: string): URL {
   return pathToFileURL(path.join(BUNDLED_THREADS, `${path.basename(name)}.js`));
 }
