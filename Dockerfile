@@ -69,7 +69,8 @@ RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund \
       --workspace=apps/api --workspace=apps/snapshot-worker --workspace=apps/chunk-worker \
       --workspace=apps/storage-writer --workspace=apps/store-keeper --workspace=apps/drill-worker --workspace=apps/follower \
       --workspace=apps/controller --workspace=apps/embedded --workspace=apps/installer --workspace=apps/cli \
- && rm -rf node_modules/.bin node_modules/.package-lock.json node_modules/@etcd-kloset node_modules/node-linux-* \
+ && find . -path '*/node_modules/.bin' -prune -exec rm -rf {} + \
+ && rm -rf node_modules/.package-lock.json node_modules/@etcd-kloset node_modules/node-linux-* \
       node_modules/typescript node_modules/@types node_modules/@azure/msal-browser \
  && find . -path '*/node_modules/*' -type f \( -name '*.ts' -o -name '*.mts' -o -name '*.cts' -o -name '*.map' \) -delete \
  && find node_modules/@nestjs node_modules/@kubernetes node_modules/@opentelemetry node_modules/rxjs node_modules/zod \
