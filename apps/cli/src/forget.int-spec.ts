@@ -129,6 +129,7 @@ describe('retention in a store from an earlier release', () => {
     [['forget', '--keep-daily', 'many'], 2, '--keep-daily many is not a number of snapshots to keep'],
     [['forget', '--keep-within', '3 days'], 2, 'is not a duration such as 2y5m7d3h'],
     [['forget', '--keep-last', '1', '--time-zone', 'Europe/Berln'], 2, 'is not a time zone'],
+    [['forget', '--undo', '--keep-last', '1'], 2, '--undo needs the ids of the snapshots'],
     [['forget', first, '--keep-last', '1'], 2, 'ids and --keep options exclude each other'],
     ...['forget --keep-last 1', 'status', 'check', 'snapshots'].map((words): [string[], number, string] => [
       [...words.split(' '), '--cluster', 'Prod'],

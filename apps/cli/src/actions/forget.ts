@@ -36,7 +36,7 @@ export const forget: Action<typeof forgetOptions> = async (invocation) => {
   if (references.length > 0 && rules !== undefined) {
     throw new UsageError('Snapshot ids and --keep options exclude each other.', 'Give either ids or rules.');
   }
-  if (references.length === 0 && rules === undefined) {
+  if (references.length === 0 && (rules === undefined || options.undo === true)) {
     throw new UsageError(
       options.undo === true
         ? '--undo needs the ids of the snapshots.'
@@ -98,7 +98,7 @@ async function forgetById(
     await (isUndo ? unforget(cluster, id, { signal, onWait: report.note }) : forgetSnapshot(cluster, id));
   }
   const ids = foundSnapshots.map(({ id }) => id);
-  const pruneResult = isUndo ? undefined : await pruneIfRequested(options, store, ring, report);
+  const pruneResult = isUndo ? undefined : await pruneIfRequested(options, store, ring, report, signal);
   // --json: with snapshot ids
   report.done(
     {
@@ -157,7 +157,7 @@ async function forgetByRules(
     );
     warnAboutPlan(plan, report);
   }
-  const pruneResult = await pruneIfRequested(options, store, ring, report);
+  const pruneResult = await pruneIfRequested(options, store, ring, report, signal);
   // --json: with --keep options
   report.answer(
     {
@@ -181,9 +181,10 @@ async function pruneIfRequested(
   store: Store,
   ring: KeyRing,
   report: ForgetInvocation['report'],
+  signal: ForgetInvocation['signal'],
 ): Promise<{ document: PruneDocument; lines: readonly string[]; exitCode: ExitCode } | undefined> {
   if (prune !== true) return undefined;
-  return runPrune(store, ring, options, report);
+  return runPrune(store, ring, options, report, signal);
 }
 
 function getClusterName({ decisions, cluster }: ForgetPlan): string {
