@@ -171,8 +171,8 @@ function renderFormerNames(): string[] {
   const usages = shownCommands.flatMap(({ name, options }) =>
     Object.entries(options).flatMap(([key, { aliases, hidden }]) => [
       ...aliases.map((alias) => ({ command: name, former: alias, current: key })),
-      // The hidden options are those for one type of key.
-      ...(hidden
+      // The hidden options that name a file are those for one type of key.
+      ...(hidden && key.endsWith('File')
         ? [{ command: name, former: key, current: key.startsWith('to') ? 'toKeyFile' : 'keyFile' }]
         : []),
     ]),
