@@ -82,8 +82,10 @@ export async function putBlobIfAbsent(
   if (mayNeedLockRequest && (outcome === 'created' || isRetryWithPendingLock)) {
     await azure.request(`lock ${name}`, signal, 0, async (abortSignal) => {
       const properties = await readBlobProperties(azure, name, undefined, abortSignal);
-      azure.locksAtPut = properties?.immutabilityPolicyMode?.toLowerCase() === 'locked';
-      if (!azure.locksAtPut) await getBlobClient(azure, name).setImmutabilityPolicy(policy, { abortSignal });
+      const isLocked = properties?.immutabilityPolicyMode?.toLowerCase() === 'locked';
+      // An existing blob may have been locked by an earlier attempt whose response was lost.
+      if (outcome === 'created') azure.locksAtPut = isLocked;
+      if (!isLocked) await getBlobClient(azure, name).setImmutabilityPolicy(policy, { abortSignal });
     });
   }
   azure.toLock.delete(name);

@@ -111,6 +111,18 @@ describe('an immutability policy', () => {
     expect(await locked.lock!.getLock('b')).toMatchObject({ mode: 'compliance' });
   });
 
+  it('is still locked by a second request after the response to such a request was lost', async () => {
+    server.locksAtPut = false;
+    server.refusal = { status: 503, code: 'ServerBusy' };
+    const onRetry = (): void => {
+      server.refusal = undefined;
+      server.versions('a')[0]!.mode = 'Locked';
+    };
+    const locked = withRetry(await open('&lock=compliance:3d'), { random: () => 0, onRetry });
+    for (const name of ['a', 'b']) await locked.put(name, Buffer.from('bytes'));
+    expect(await locked.lock!.getLock('b')).toMatchObject({ mode: 'compliance' });
+  });
+
   it('is extended on every version, never shortened, and keeps its mode', async () => {
     const locked = await open('&lock=compliance:1d');
     await locked.put('a', Buffer.from('good'));
