@@ -1,8 +1,9 @@
+import { jest } from '@jest/globals';
 import { listObjectInfos, listNames } from './conformance/check.ts';
 import { type LocalPlace, createLocalTestFolder } from './local/testing/local-test-folder.ts';
 import { type RetriedFailure, type RetryPolicy, withRetry } from './storage-wrappers.ts';
 import { StorageError } from './storage-error.ts';
-import { type ListOptions, type ObjectInfo, type Storage } from './storage.ts';
+import { type ListOptions, type ObjectInfo, type ObjectVersions, type Storage } from './storage.ts';
 
 const cutOff = (): StorageError =>
   new StorageError('storage.unreachable', 'The server is gone.', {
@@ -82,6 +83,14 @@ describe('withRetry', () => {
       },
     };
   }
+
+  it('passes on the options for listing deleted objects', async () => {
+    const removed = jest.fn<Required<ObjectVersions>['removed']>().mockResolvedValue([]);
+    const versioned = { ...storage, versions: { removed } as unknown as ObjectVersions };
+    const options = { after: 'a/b', failIfDenied: true };
+    await withRetry(versioned).versions!.removed!('a/', options);
+    expect(removed.mock.calls).toEqual([['a/', options]]);
+  });
 
   it('retries every kind of operation until it succeeds', async () => {
     const policy = fakeTimePolicy();

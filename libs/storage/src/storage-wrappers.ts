@@ -21,7 +21,7 @@ type Interceptor = <T>(
 /** The properties of a storage that a wrapper passes through. */
 type StorageTraits = Pick<
   Storage,
-  'url' | 'capabilities' | 'server' | 'cold' | 'lock' | 'versions' | 'lifecycle'
+  'url' | 'capabilities' | 'server' | 'cold' | 'lock' | 'versions' | 'lifecycle' | 'removeEmptyFolder'
 >;
 
 /**
@@ -65,6 +65,15 @@ export function wrapStorage(
           rules: (options = {}) =>
             intercept('stat', options, (targetStorage, request) => targetStorage.lifecycle!.rules(request)),
         }
+      );
+    },
+    get removeEmptyFolder(): Storage['removeEmptyFolder'] {
+      return (
+        getTraits().removeEmptyFolder &&
+        ((prefix, options = {}) =>
+          intercept('delete', options, async (targetStorage, request) =>
+            targetStorage.removeEmptyFolder?.(prefix, request),
+          ))
       );
     },
     put: (name, parts, options = {}) =>
@@ -126,7 +135,7 @@ function interceptVersionRequests({ removed }: ObjectVersions, intercept: Interc
       removed &&
       ((prefix, options = {}) =>
         intercept('list', options, (targetStorage, request) =>
-          targetStorage.versions!.removed!(prefix, request),
+          targetStorage.versions!.removed!(prefix, { ...options, ...request }),
         )),
   };
 }

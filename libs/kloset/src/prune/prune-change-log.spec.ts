@@ -1,6 +1,9 @@
+import { mkdir, readdir } from 'node:fs/promises';
+import path from 'node:path';
 import { StorageError } from '@etcd-kloset/storage';
 import { jest } from '@jest/globals';
-import { newTimestampedId } from '../format/object-names.ts';
+import { RECENT_FOLDER } from '../format/change-log-names.ts';
+import { changeLogObjectName, newTimestampedId } from '../format/object-names.ts';
 import { planReplay } from '../change-log/replay-plan.ts';
 import { readSegmentsAfterSnapshot } from '../change-log/timelines.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
@@ -86,6 +89,18 @@ describe('pruning the change log', () => {
     expect(await left()).toEqual([later]);
     expect(await run({ keepChangeLogMs: 0 })).toMatchObject({ followed: 1 });
     expect(await left()).toEqual([]);
+  });
+
+  it('removes the empty folder of a series that has ended', async () => {
+    await record();
+    const folder = path.join(test.folder, changeLogObjectName(cluster.id, RECENT_FOLDER));
+    const endedSeries = newTimestampedId(clock.now);
+    pass(2);
+    const currentSeries = newTimestampedId(clock.now);
+    for (const series of [endedSeries, currentSeries])
+      await mkdir(path.join(folder, series), { recursive: true });
+    await run();
+    expect(await readdir(folder)).toEqual([currentSeries]);
   });
 
   it('keeps the last writes after backups have stopped, until a snapshot holds them', async () => {
