@@ -99,6 +99,14 @@ describe('copying key files', () => {
     expect(await stores.to.storage.stat(epochAnnouncementName(2))).toBeDefined();
   });
 
+  it('copies the announcement of an epoch whose key file the target already has', async () => {
+    await rotateKeys(stores.from, stores.test.bundle);
+    await copyKeyFiles(stores.from, stores.to);
+    await stores.to.storage.delete(epochAnnouncementName(2));
+    await copyKeyFiles(stores.from, stores.to);
+    expect(await stores.to.storage.stat(epochAnnouncementName(2))).toBeDefined();
+  });
+
   it('copies the marker of a removed key instead of the key, so that it opens neither store', async () => {
     const carol = await addKey('from', 'carol');
     await copyKeyFiles(stores.from, stores.to);

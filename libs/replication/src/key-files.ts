@@ -70,6 +70,8 @@ export async function copyKeyFiles(
         corruptFileMessages.push(error.message);
       }
     }
+    // The target lacks the announcements of its key files if it is new, or if an earlier copy was interrupted.
+    if (scope === 'all') for (const name of targetNames) await copyEpochAnnouncement(source, target, name);
     return {
       carried: copiedNames,
       onlyThere: targetNames.filter((each) => !isRemovalMarker(each) && !sourceNames.includes(each)),
@@ -89,6 +91,7 @@ async function copyEpochAnnouncement(from: Store, to: Store, keyFile: string): P
   if (epoch === undefined) return;
   const name = epochAnnouncementName(epoch);
   try {
+    if ((await to.storage.stat(name)) !== undefined) return;
     await putObject(to, name, await readUnverifiedObject(from, name, MAX_KEY_FILE_BYTES));
   } catch (error) {
     if (!isObjectError(error)) throw error;

@@ -8,6 +8,7 @@ import {
   decodeStoreFile,
   encodeStoreFile,
   findLostRootFiles,
+  isOwnerKeyFile,
   MAX_ROOT_COPY_BYTES,
   type RootFilesCopy,
   type StoreFile,
@@ -76,9 +77,7 @@ export async function checkRootFiles(
     });
   for await (const { item: name, result } of mapInOrder(names, READ_CONCURRENCY, checkRootFile)) {
     if (!isFinding(result)) {
-      // A removal marker is not a usable key file.
-      if (isOwnerKeyFile(name) && parseRemovalMarkerName(name.slice(KEYS_PREFIX.length)) === undefined)
-        intactOwnerKeyCount++;
+      if (isOwnerKeyFile(name)) intactOwnerKeyCount++;
       continue;
     }
     const { found: finding } = await tryRecoverFromOlderVersion(
@@ -107,21 +106,15 @@ export async function checkRootFiles(
       ...(olderStoreFile === undefined ? [] : [buildStoreFileProblem(olderStoreFile.found, allSnapshotIds)]),
       ...recoverableFileProblems,
       ...damagedKeys.map((damaged) => buildKeyFileProblem(damaged, intactOwnerKeyCount, allSnapshotIds)),
-      ...(intactOwnerKeyCount + damagedKeys.length === 0 ? [buildNoKeyFileProblem(allSnapshotIds)] : []),
+      ...(intactOwnerKeyCount === 0 && !damagedKeys.some(({ name }) => isOwnerKeyFile(name))
+        ? [buildNoKeyFileProblem(allSnapshotIds)]
+        : []),
     ],
   };
 }
 
 const getRootFileKind = (name: string): 'key' | 'epoch' =>
   parseObjectName(name).kind === 'epoch' ? 'epoch' : 'key';
-
-/**
- * Whether an owner's secret can open this file. Epoch key files and announcements give no access on their
- * own.
- */
-function isOwnerKeyFile(name: string): boolean {
-  return getRootFileKind(name) === 'key' && parseKeyFileEpoch(name.slice(KEYS_PREFIX.length)) === undefined;
-}
 
 function buildStoreFileProblem(
   { problem, message }: Pick<CheckProblem, 'problem' | 'message'>,
@@ -148,8 +141,8 @@ function buildKeyFileProblem(
   intactOwnerKeyCount: number,
   allSnapshotIds: readonly string[],
 ): CheckProblem {
-  if (!isOwnerKeyFile(name)) {
-    const epoch = parseKeyFileEpoch(name.slice(KEYS_PREFIX.length));
+  const epoch = parseKeyFileEpoch(name.slice(KEYS_PREFIX.length));
+  if (epoch !== undefined || getRootFileKind(name) === 'epoch') {
     const epochConsequence =
       epoch === undefined
         ? 'No snapshot needs it: the next `etcd-kloset keys rotate` writes it again.'

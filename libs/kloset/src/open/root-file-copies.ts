@@ -27,6 +27,7 @@ import {
   encodeRootCopy,
   encodeStoreFile,
   isIntactRootFile,
+  isOwnerKeyFile,
   findLostRootFiles,
   MAX_ROOT_COPY_BYTES,
   readRootCopy,
@@ -155,7 +156,7 @@ async function restoreAndReadRootFiles(
 }
 
 function warnIfNoKeyFile({ storage, warn }: Store, names: readonly string[]): void {
-  if (names.some((name) => parseRemovalMarkerName(stripKeysPrefix(name)) === undefined)) return;
+  if (names.some(isOwnerKeyFile)) return;
   warn?.(
     `The store ${storage.url} has no key file, so no backup can be restored. Restore a key file from a copy of the store.`,
   );
@@ -236,7 +237,8 @@ export async function findObsoleteRootCopies(
   if (roots.size <= MAX_COPIES) return [];
   const newestFirst = [...roots].sort(([, a], [, b]) => +b - +a).map(([each]) => rootCopyName(id, each));
   const listedFiles = await listRootFiles(store.storage, signal);
-  const currentKeyFileNames = withoutRemovedKeyFiles(listedFiles.map(({ name }) => stripKeysPrefix(name)));
+  const keyFiles = listedFiles.filter(({ name }) => name.startsWith(KEYS_PREFIX));
+  const currentKeyFileNames = withoutRemovedKeyFiles(keyFiles.map(({ name }) => stripKeysPrefix(name)));
   let completeCopyCount = 0;
   for (const [index, name] of newestFirst.entries()) {
     const copy =

@@ -3,6 +3,7 @@ import { checkStore } from '../check/check-store.ts';
 import {
   clusterPrefix,
   clusterConfigObjectName,
+  epochAnnouncementName,
   KEYS_PREFIX,
   newTimestampedId,
   rootCopyName,
@@ -19,6 +20,7 @@ import {
   buildStoreFile,
 } from './root-file-copies.ts';
 import { decryptMasterKeysAsOwner, readKeyFiles } from '../key-management/open-keys.ts';
+import { rotateKeys } from '../key-management/key-rotation.ts';
 import { decodeStoreFile, encodeRootCopy, encodeStoreFile } from './root-files.ts';
 import { openStore, type OpenStoreOptions } from './open-store.ts';
 import { type Store } from '../store/store.ts';
@@ -169,6 +171,23 @@ describe('kloset.json and the key files', () => {
       );
     expect((await needless()).every((name) => all.includes(name))).toBe(true);
     expect(await needless()).toHaveLength(3);
+  });
+
+  it('have copies that become obsolete after a key rotation too', async () => {
+    await rotateKeys(test.store, test.bundle);
+    for (let week = 0; week < 5; week++) await backUp('prod', new Date(Date.now() + week * 8 * DAY_MS));
+    const place = { store: test.store, id: idFor('prod') };
+    expect(await findObsoleteRootCopies(place, (await listClusterObjects(place)).roots)).toHaveLength(3);
+  });
+
+  it('are reported as lost if only those of a key rotation remain, even corrupt ones', async () => {
+    const ownerKeyFiles = (await names()).filter((name) => name.startsWith(KEYS_PREFIX));
+    await rotateKeys(test.store, test.bundle);
+    for (const name of ownerKeyFiles) await test.storage.delete(name);
+    await test.storage.put(epochAnnouncementName(3), Buffer.from('corrupt'));
+    expect((await checkStore(test)).problems.map(({ object }) => object)).toContain(KEYS_PREFIX);
+    await backUp();
+    expect(warnings).toEqual([expect.stringContaining('has no key file, so no backup can be restored')]);
   });
 
   it('are read from a copy if all are lost, and restored once a key confirms the store', async () => {

@@ -6,7 +6,7 @@ import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { clusterPrefix, KEYS_PREFIX, parseObjectName, STORE_FILE } from '../format/object-names.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { verifyAndStripChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
-import { requireKeyFileMatchesDigest, digestInKeyFileName } from '../keys/key-file.ts';
+import { parseKeyFileEpoch, requireKeyFileMatchesDigest, digestInKeyFileName } from '../keys/key-file.ts';
 import { parseRemovalMarkerName } from '../keys/key-removal-marker.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { readUnverifiedObject, listWithinMemoryLimit } from '../store/read-object.ts';
@@ -255,5 +255,15 @@ function ambiguousCopiesError(url: string, ids: readonly string[]): KlosetStoreE
       advice: 'Some of the copies are forged. Give the id of your store with --store-id.',
       context: { object: STORE_FILE },
     },
+  );
+}
+
+/** Whether an owner's secret can open this root file. Epoch key files, announcements and removal markers give no access. */
+export function isOwnerKeyFile(name: string): boolean {
+  const fileName = name.slice(KEYS_PREFIX.length);
+  return (
+    name.startsWith(KEYS_PREFIX) &&
+    parseKeyFileEpoch(fileName) === undefined &&
+    parseRemovalMarkerName(fileName) === undefined
   );
 }
