@@ -1,6 +1,9 @@
+import { once } from 'node:events';
+import { PassThrough } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { encodeMessage, type FieldValue } from './wire/protobuf.ts';
-import { SnapshotDecoder } from './snapshot-stream.ts';
+import { CHECKSUM_BYTES, readSnapshot, SnapshotDecoder } from './snapshot-stream.ts';
 
 /** Encodes a message with its gRPC prefix. */
 function framed(...fields: [number, FieldValue][]): Buffer {
@@ -111,4 +114,20 @@ describe('the decoder of a snapshot stream', () => {
       { numRuns: 100 },
     );
   });
+});
+
+it('the reader of a snapshot stream passes the last pieces to a slow sink before it reports success', async () => {
+  const checksum = 'c'.repeat(CHECKSUM_BYTES);
+  const answer = new PassThrough().end(
+    Buffer.concat([framed([2, 2n], [3, 'ab']), framed([3, 'de']), framed([3, checksum])]),
+  );
+  const status = once(answer, 'close').then(() => ({ code: 0, details: '' }));
+  const call = { answer, status } as unknown as Parameters<typeof readSnapshot>[0];
+  const pieces: Uint8Array[] = [];
+  const storeSlowly = async (piece: Uint8Array): Promise<void> => {
+    await setImmediate();
+    pieces.push(piece);
+  };
+  await readSnapshot(call, storeSlowly, {});
+  expect(Buffer.concat(pieces).toString()).toBe(`abde${checksum}`);
 });

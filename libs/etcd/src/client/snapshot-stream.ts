@@ -68,6 +68,8 @@ class SnapshotReader {
   /** Pieces buffered until the first message is complete. */
   #early: Uint8Array[] = [];
   #received = 0;
+  /** Set while the sink applies back-pressure. The stream can end meanwhile, before the sink has all pieces of the last chunk. */
+  #pause: Promise<void> | undefined;
 
   constructor(call: SnapshotCall, onBlob: BlobSink, options: SnapshotOptions) {
     this.#call = call;
@@ -131,11 +133,12 @@ class SnapshotReader {
     this.#call.answer.pause();
     this.#watchdog.suspend();
     const resumeReading = () => {
+      this.#pause = undefined;
       if (this.#over) return;
       this.#watchdog.resume();
       if (continuation()) this.#call.answer.resume();
     };
-    until.then(resumeReading).catch((error: unknown) => this.#fail(error as Error));
+    this.#pause = until.then(resumeReading).catch((error: unknown) => this.#fail(error as Error));
   }
 
   #onStreamEnd(status: GrpcStatus): void {
@@ -146,6 +149,8 @@ class SnapshotReader {
       this.#fail(receivedBytes === 0 ? error : interruptedError(error, receivedBytes));
     } else if (this.#start === undefined || receivedBytes !== this.#start.bytes) {
       this.#fail(endedEarlyError(this.#call.endpoint, receivedBytes, this.#start?.bytes));
+    } else if (this.#pause !== undefined) {
+      void this.#pause.then(() => this.#onStreamEnd(status));
     } else {
       this.#cleanUp();
       this.#settled.resolve({ bytes: receivedBytes, storageVersion: this.#start.storageVersion });
