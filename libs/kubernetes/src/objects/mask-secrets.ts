@@ -19,7 +19,12 @@ const SECRET: Readonly<Record<string, readonly string[]>> = {
   'OAuthAccessToken.oauth.openshift.io': ['authorizeToken', 'refreshToken'],
   'OAuthAuthorizeToken.oauth.openshift.io': ['codeChallenge'],
 };
-const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
+/** kubectl and kapp keep a full copy of the object in an annotation, and OpenShift keeps the token of a pull secret there. */
+const SECRET_ANNOTATIONS = [
+  'kubectl.kubernetes.io/last-applied-configuration',
+  'kapp.k14s.io/original',
+  'openshift.io/token-secret.value',
+];
 
 /** Whether objects of this type contain secrets that must be masked. */
 export function typeHasSecretFields({ apiVersion, kind }: ObjectType): boolean {
@@ -41,15 +46,12 @@ export function maskSecrets(object: JsonObject): JsonObject {
   for (const name of fields)
     if (object[name] !== undefined) maskedObject[name] = maskValue(object[name], `${qualifiedName}/${name}`);
   const annotations = getAtPath(object, 'metadata', 'annotations');
-  // This annotation contains a full copy of the object.
-  if (isObject(annotations) && annotations[LAST_APPLIED] !== undefined)
-    maskedObject['metadata'] = {
-      ...(object['metadata'] as JsonObject),
-      annotations: {
-        ...annotations,
-        [LAST_APPLIED]: maskValue(annotations[LAST_APPLIED], `${qualifiedName}/${LAST_APPLIED}`),
-      },
-    };
+  if (!isObject(annotations)) return maskedObject;
+  const maskedAnnotations: Record<string, Json> = { ...annotations };
+  for (const name of SECRET_ANNOTATIONS)
+    if (annotations[name] !== undefined)
+      maskedAnnotations[name] = maskValue(annotations[name], `${qualifiedName}/${name}`);
+  maskedObject['metadata'] = { ...(object['metadata'] as JsonObject), annotations: maskedAnnotations };
   return maskedObject;
 }
 

@@ -202,3 +202,13 @@ it.each([
 ])('a remark says what to check after restoring %s %s %s', (apiVersion, kind, rest, sentence) => {
   expect(findExternalStateAdvice(object(apiVersion, kind, rest))).toBe(sentence);
 });
+
+it.each(['kapp.k14s.io/original', 'openshift.io/token-secret.value'])(
+  'the annotation %s of a Secret is masked',
+  (name) => {
+    const secret = object('v1', 'Secret', `{ metadata: { annotations: { ${name}: token, team: shop } } }`);
+    expect(maskSecrets(secret)['metadata']).toEqual({
+      annotations: { [name]: expect.stringMatching(/^masked:/) as string, team: 'shop' },
+    });
+  },
+);
