@@ -36,8 +36,9 @@ export class EventsService {
   ): Promise<void> {
     // The filter needs the labels of all clusters before the first event.
     await this.redisMonitor.runIfAvailable(() => this.clusterAccess.listAll());
-    const releaseSlot = this.#readers.take(tooManyStreamsError);
     const disconnection = abortOnClose(response);
+    if (disconnection.aborted) return;
+    const releaseSlot = this.#readers.take(tooManyStreamsError);
     const revocation = watchForRevocation(caller, () => this.auth.identifyCaller(request), disconnection);
     const signal = AbortSignal.any([disconnection, this.boot.stop.asked, revocation]);
     try {

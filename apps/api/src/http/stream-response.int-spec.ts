@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
-import { sendParts } from './stream-response.ts';
+import { abortOnClose, sendParts } from './stream-response.ts';
 
 const MIB = 1024 * 1024;
 
@@ -30,6 +30,18 @@ describe('a streamed response', () => {
       closed++;
     }
   }
+
+  it('is aborted at once if its connection has closed before it starts', async () => {
+    let signal: AbortSignal | undefined;
+    send = async (response) => {
+      response.socket!.destroy();
+      await once(response, 'close');
+      signal = abortOnClose(response);
+    };
+    await expect(fetch(`http://127.0.0.1:${port()}/`)).rejects.toThrow('fetch failed');
+    await sent;
+    expect(signal?.aborted).toBe(true);
+  });
 
   it('arrives complete and in order', async () => {
     send = (response) => sendParts(response, many(8));
