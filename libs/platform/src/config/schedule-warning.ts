@@ -7,6 +7,8 @@ import { type ClusterDefinition } from './cluster-definition.ts';
  * on workdays.
  */
 const RUNS_CHECKED = 130;
+const HOUR_MS = 3_600_000;
+const MIN_PERIOD_CHECKED_MS = 8 * 24 * HOUR_MS;
 
 /**
  * A warning if the schedule alone cannot meet the cluster's RPO. It is no error, because other programs may back the cluster
@@ -46,6 +48,15 @@ function computeLongestIntervalSeconds(
   { cron, timeZone }: NonNullable<ClusterDefinition['schedule']>,
   now: Date,
 ): number {
-  const runs = CronExpressionParser.parse(cron, { tz: timeZone, currentDate: now }).take(RUNS_CHECKED);
-  return Math.max(...runs.slice(1).map((run, at) => run.getTime() - runs[at]!.getTime())) / 1000;
+  const expression = CronExpressionParser.parse(cron, { tz: timeZone, currentDate: now });
+  const runTimes = expression.take(RUNS_CHECKED).map((run) => run.getTime());
+  const gaps = runTimes.slice(1).map((time, index) => time - runTimes[index]!);
+  const runsEveryHour = /(\s+\*){4}$/.test(cron);
+  // The runs of a frequent schedule do not reach its next night or weekend, so the rest of a week is sampled hourly.
+  for (let time = runTimes.at(-1)!; !runsEveryHour && time < +now + MIN_PERIOD_CHECKED_MS;) {
+    expression.reset(new Date(time + HOUR_MS));
+    time = expression.next().getTime();
+    gaps.push(time - expression.prev().getTime());
+  }
+  return Math.max(...gaps) / 1000;
 }

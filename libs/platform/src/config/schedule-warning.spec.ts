@@ -1,0 +1,15 @@
+import { formatDuration } from '@etcd-kloset/timing';
+import { type ClusterDefinition } from './cluster-definition.ts';
+import { findScheduleMissesRpoWarning } from './schedule-warning.ts';
+
+it.each([
+  ['*/15 * * * 1-5', 48 * 60 + 15],
+  ['* 8-17 * * *', 14 * 60 + 1],
+  ['*/5 * * * *', 5],
+])('the longest interval of the schedule %s is %d minutes, whenever it is computed', (cron, minutes) => {
+  const schedule = { cron, timeZone: 'Europe/Berlin' } as ClusterDefinition['schedule'];
+  for (const now of ['2026-06-01T07:00:00Z', '2026-06-05T15:30:00Z', '2026-06-06T01:00:00Z'])
+    expect(findScheduleMissesRpoWarning({ schedule, objectiveSeconds: 60 }, new Date(now))).toContain(
+      `up to ${formatDuration(minutes * 60_000)} between`,
+    );
+});
