@@ -113,7 +113,7 @@ async function storeSegments(
       nextSegment = pending.oldestReadySegment()
     ) {
       if ((await nextSegment.timeline) !== undefined) prefixes ??= await readKubernetesPrefixes(cluster);
-      // A base snapshot may take long, and the clock is checked right before the upload.
+      // The wait for a base snapshot can be long, so synchronize with the store's clock just before the upload.
       if ((await nextSegment.timeline) !== undefined) await clock.synchronize(cluster.store.storage);
       const description = await nextSegment.buildHeader(prefixes);
       // The watcher may have discarded revisions while the description was awaited.

@@ -11,7 +11,7 @@ export const RETRY_MS = 5_000;
 interface ExtraBaseOptions {
   /** Takes a snapshot with the labels `EXTRA_BASE_LABELS`. After a failure, the follower warns and tries again later. */
   readonly take: (signal: AbortSignal) => Promise<unknown>;
-  /** Limits how many clusters take such a snapshot at once. Default: no limit. */
+  /** Limits how many clusters take an extra base snapshot at once. Default: no limit. */
   readonly limitConcurrency?: FollowOptions['limitConcurrency'];
   /** The shortest time between two attempts. Default: ten minutes. */
   readonly minIntervalMs?: number | undefined;

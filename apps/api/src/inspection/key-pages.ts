@@ -89,7 +89,7 @@ interface KeyPageRequest<Item extends KeyItem> {
   readonly prefix: Uint8Array | undefined;
   /** Distinguishes this list from others on the same view, by caller and options. */
   readonly name: string;
-  /** The length of an item's parent path, which can be longer than the prefix. */
+  /** Returns the length in bytes of an item's parent path, which can be longer than `prefix`. */
   readonly depthOf?: (item: Item) => number;
   /** Starts the list. It must skip `range.after` and everything before it. */
   readonly begin: (range: {

@@ -72,7 +72,7 @@ async function withOpenedSides(
 ): Promise<ExitCode> {
   if (side === undefined) return work([]);
   const { is, name: reference, ...pointOptions } = side;
-  const openRemainingSides = (openedSide: Omit<OpenedSide, 'is'>): Promise<ExitCode> =>
+  const openRemainingSidesAndRun = (openedSide: Omit<OpenedSide, 'is'>): Promise<ExitCode> =>
     withOpenedSides(invocation, otherSides, store, (remainingSides) =>
       work([{ is, ...openedSide }, ...remainingSides]),
     );
@@ -85,12 +85,12 @@ async function withOpenedSides(
       invocation,
     );
     return withNamedSnapshotView(invocation, { ...store!, ...restorePoint }, (view, readWithThaw, snapshot) =>
-      openRemainingSides({ view, reading: readWithThaw, snapshot }),
+      openRemainingSidesAndRun({ view, reading: readWithThaw, snapshot }),
     );
   }
   const view = await openLiveOrLocalView(invocation, side);
   try {
-    return await openRemainingSides({ view, reading: (_, readData) => readData() });
+    return await openRemainingSidesAndRun({ view, reading: (_, readData) => readData() });
   } finally {
     await view.close();
   }

@@ -45,7 +45,7 @@ const UNENCRYPTED_KINDS: ReadonlySet<string> = new Set<MarkerKind>(['replaced'])
  *
  * @param id the snapshot or object that the marker refers to
  * @param fields the marker's JSON fields
- * @returns `exists` if a marker of this kind and id already exists, whatever its content
+ * @returns `exists` if an existing marker of this kind and id was kept, even one with other fields
  * @throws `key.needs-keeper`; StorageError
  */
 export async function putMarker(

@@ -24,7 +24,7 @@ export interface SizeRange {
    * is read again, after memory has been reserved for `most` bytes.
    */
   readonly usual: number;
-  /** The size limit in bytes for that second read. */
+  /** The size limit in bytes for an object that is larger than `usual`. */
   readonly most: number;
 }
 
