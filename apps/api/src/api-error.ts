@@ -46,7 +46,7 @@ export type ApiErrorCode =
   | 'schedule.none'
   /** The configuration has no webhook of that name. */
   | 'webhook.unknown'
-  /** The same Idempotency-Key came with another request. */
+  /** The Idempotency-Key was already used for a different request. */
   | 'idempotency.other-request'
   /** The first request with this Idempotency-Key is still being answered. */
   | 'idempotency.under-way'
@@ -65,7 +65,7 @@ export type ApiErrorCode =
 
 /** One validation error in a request. */
 export interface ValidationIssue {
-  /** Such as `body.endpoints[0]` or `query.limit`. */
+  /** The location of the invalid value, such as `body.endpoints[0]` or `query.limit`. */
   readonly at: string;
   readonly message: string;
 }

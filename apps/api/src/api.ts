@@ -119,7 +119,7 @@ async function createApplication(module: DynamicModule, boot: Boot): Promise<Nes
   return app;
 }
 
-/** These settings must precede the first `use`, which creates the router. */
+/** Creates the Express application. Its settings must be applied before the first `use`, which creates the router. */
 function createExpressApp({ config }: Pick<Boot, 'config'>): Express {
   const expressApp = express();
   expressApp.disable('x-powered-by');

@@ -7,7 +7,7 @@ export class Interrupted extends Error {
   constructor(signal: 'SIGINT' | 'SIGTERM' | 'SIGHUP') {
     super(`interrupted by ${signal}`);
     this.name = 'Interrupted';
-    // Shells report death by a signal the same way.
+    // The exit code is 128 plus the signal number, which is how shells report a process that a signal killed.
     this.exitCode = 128 + constants.signals[signal];
   }
 }

@@ -126,7 +126,7 @@ async function addHostVariablesIfNoStoreGiven(
     parsedCommand.getOptionValue('store') !== undefined || Boolean(environment[toVariableName('store')]);
   if (options['store']?.required !== true || isStoreSpecified) return environment;
   const variables = await (await import('./host/host-configuration.ts')).readHostVariables(environment);
-  // The storage and HTTP libraries read their credentials and proxies from the process.
+  // Copy the variables to `process.env`, because the storage and HTTP libraries read their credentials and proxies from there.
   Object.assign(process.env, variables);
   return { ...environment, ...variables };
 }

@@ -10,7 +10,7 @@ const WARNING_INTERVAL_MS = 60_000;
 
 /** A management cluster: a Kubernetes cluster whose BackupTargets and BackupRuns the controller watches. */
 export interface ManagementCluster {
-  /** Its name in `controller.clusters`, or undefined if that setting is absent. */
+  /** The management cluster's name in `controller.clusters`, or undefined if that setting is absent. */
   readonly name: string | undefined;
   readonly kube: KubeClient;
   /**
@@ -18,7 +18,10 @@ export interface ManagementCluster {
    * @throws ControllerError if the cluster is unreachable now
    */
   identify(): Promise<string>;
-  /** Returns the current ID. It differs from the first if another cluster now answers at the same address. */
+  /**
+   * Returns the cluster's current ID. It differs from the ID that `identify` returns if another cluster now answers at
+   * the same address.
+   */
   identifyNow(): Promise<string>;
   readonly targets: WatchedObjects<BackupTarget>;
   readonly runs: WatchedObjects<BackupRun>;

@@ -21,7 +21,10 @@ import { LegacySecrets } from './clean-up-legacy-secrets.ts';
 import { TargetReconciler } from './targets/target-reconciler.ts';
 import { startRestoreReconciler } from './restores/restore-reconciler.ts';
 
-/** A round also starts whenever a resource is created, changed or deleted. */
+/**
+ * The interval between BackupTarget reconciliation rounds. A round also starts whenever a resource is created, changed
+ * or deleted.
+ */
 const TARGETS_INTERVAL_MS = 15_000;
 /**
  * Each round lists all clusters from the API. A pause proportional to their number limits that load when

@@ -85,7 +85,7 @@ export class DrillProcessor extends QueueProcessor {
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
 
-  /** Checked in every round, because etcd and etcdutl can be installed later. */
+  /** Whether etcd and etcdutl are available. This is checked in every round, because they can be installed later. */
   async #hasTools(): Promise<boolean> {
     const { etcd, etcdutl } = this.boot.config.workers.drill;
     try {

@@ -82,13 +82,13 @@ export function startContinuousBackup(
   const reportGap = ({ after, reason }: ChangeLogGap): void => {
     log.warn('The change log has a gap. A full backup will be taken.', { ...logFields, after, reason });
     metrics.changeLogGaps.add(1, logFields);
-    // This command waits while Redis is unavailable.
+    // Emitting the event waits for as long as Redis is unavailable.
     lastGapEventEmitted = emitOnce(redis, 'cluster.gap', { ...logFields, after, reason });
     lastGapEventEmitted.catch(() => undefined);
   };
 
   const recordPosition = ({ time, revision }: StoredUntil): void => {
-    // A failure is harmless, because the next position follows soon.
+    // A failure to record the position is harmless, because the next position is recorded soon.
     recordFollowerPosition(fastRedis, store, { cluster: name, revision, until: time.toISOString() }).catch(
       () => undefined,
     );
@@ -103,7 +103,7 @@ export function startContinuousBackup(
       // Emit the gap first, because it can no longer be detected once the backup exists.
       await unlessAborted(lastGapEventEmitted, signal);
       const summary = await requestBackupAndWait(boot, name, withClusterInStore, signal);
-      // The request may have joined a backup that had already read the cluster.
+      // Check the snapshot's revision, because the request may have joined a backup that had already read the cluster.
       return summary.revision >= revision
         ? summary
         : await requestBackupAndWait(boot, name, withClusterInStore, signal);

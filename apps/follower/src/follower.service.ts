@@ -148,7 +148,8 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
       return assignedClusters;
     } catch (error) {
       if (toRedisError(error) === undefined) throw error;
-      // After the outage, other replicas may reconnect later than this one. Their clusters must not look unclaimed.
+      // Remember the Redis outage. Other replicas may reconnect later than this one, and their clusters must not be
+      // treated as unclaimed in the meantime.
       this.#wasRedisUnavailable = true;
       return runningNames.filter((name) => clusters.includes(name));
     }

@@ -2,8 +2,8 @@ import { type Cluster, changeLogObjectName, putObject, readEncryptedSegment } fr
 import { type Boot, type RegisteredCluster } from '@etcd-kloset/platform';
 
 /**
- * The limit applies to each target store. Copies can overlap, because a roll-up is stored right after a small segment,
- * and a copy may outlast a short follow interval.
+ * The maximum number of concurrent segment copies to each target store. Copies can overlap, because a roll-up is stored
+ * right after a small segment, and a copy may outlast a short follow interval.
  */
 const MAX_RUNNING_COPIES = 4;
 

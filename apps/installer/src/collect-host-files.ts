@@ -28,7 +28,7 @@ export async function collectHostFiles(args: string[], log: (line: string) => vo
     outputFile: output,
     log,
   });
-  // Process 1 of a container ignores a signal that has no handler.
+  // Handle SIGTERM explicitly, because process 1 of a container ignores a signal that has no handler.
   process.once('SIGTERM', () => process.exit(0));
   for (;;) {
     await collector.collect();

@@ -19,7 +19,7 @@ const OPTIONS = {
   'journal-secret': text,
 } as const;
 
-/** Shorter than Helm's default timeout of five minutes, so that the job's own error is reported. */
+/** The retry timeout is shorter than Helm's default timeout of five minutes, so that the job's own error is reported. */
 const RETRY_TIMEOUT_MS = 60_000;
 
 /** Creates whatever is missing of the services' Secrets and the store. Running it again changes nothing. */
@@ -47,7 +47,8 @@ export async function ensureSecretsAndStore(
   await ensureSecret(requireOption('api-keys-secret'), apiKey);
   await ensureSecret(requireOption('definitions-secret'), generateDefinitionsSecret());
 
-  // The configuration refers to Secrets that this pod cannot mount before they exist. The setup uses neither value.
+  // Use placeholders, because the configuration refers to Secrets that this pod cannot mount before they exist. The
+  // setup uses neither value.
   const placeholders = { REDIS_URL: 'rediss://unused', ADMIN_KEY_HASH: apiKey['admin-hash'] };
   const store = loadConfiguration(undefined, { ...env, ...placeholders }).stores[requireOption('store')];
   if (store === undefined)

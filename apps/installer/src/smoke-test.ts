@@ -5,7 +5,7 @@ import { pollUntil } from '@etcd-kloset/timing';
 
 const POLL_MS = 1000;
 const CONNECT_ATTEMPTS = 120;
-/** The services retry for an hour while a store is unavailable, which is too long for a test. */
+/** The smoke test has its own retry timeout, because the services retry for an hour while a store is unavailable. */
 const RETRY_TIMEOUT_MS = 60_000;
 
 export interface SmokeTest {

@@ -157,7 +157,7 @@ async function delayForOutage(
   if (Date.now() >= deadline) return makeOutageRetryableUntil(error, deadline);
   const pauseMs = backOffMs(QUEUE_POLICIES.backups.backOff, job.attemptsStarted);
   log.warn('The store is unavailable. The backup will wait for it.', { pause_ms: pauseMs, error });
-  // Record the error where BullMQ keeps that of a failed attempt, so that the API shows it.
+  // Record the error in the field where BullMQ keeps a failed attempt's error, so that the API shows it.
   const reason = formatFailure(toJobFailure(error));
   await redis.client.hset(`${job.queueQualifiedName}:${job.id!}`, 'failedReason', reason);
   await job.moveToDelayed(Date.now() + pauseMs, token);

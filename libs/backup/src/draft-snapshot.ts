@@ -43,7 +43,7 @@ export interface BackupOptions extends Observer, AttachOptions {
    * the backup.
    */
   readonly store: Store | Promise<Store>;
-  /** A writer key or the owner key of that store. */
+  /** A writer key or the owner key of `store`. */
   readonly ring: KeyRing;
   /** The cluster's name in the store. */
   readonly cluster: string;

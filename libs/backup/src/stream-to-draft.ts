@@ -60,7 +60,7 @@ export async function storeChunksAndDraftRecord(options: MakeDraftOptions): Prom
 
   const rows = RowRuns.fromShared(RowLog.fromShared(analysis.log), analysis.runs);
   const pendingVerdict = timeStage(options, 'prove', options.prove(rows, analysis));
-  // Awaited below. If storing fails first, a failure of the verification is irrelevant.
+  // The verdict is awaited below. If storing fails first, a failure of the verification is irrelevant.
   pendingVerdict.catch(() => undefined);
   const parent = await timeStage(options, 'parent', chooseParent(options, 'rows'));
   const storingBuckets = storeNonKeyBuckets(cluster, analysis.others, options.isBasis);

@@ -44,15 +44,15 @@ export interface ClusterState extends StoredEvidence {
 }
 
 export interface StoreStatus {
-  /** In the order of their names. */
+  /** The cluster states, sorted by cluster name. */
   readonly clusters: readonly ClusterState[];
   readonly list: ProblemList;
 }
 
 export interface StatusOptions extends HealthPolicy {
-  /** Only this cluster. If the store does not know it, its state is `missing`. */
+  /** Restricts the result to this cluster. If the store does not know it, its state is `missing`. */
   readonly cluster?: string | undefined;
-  /** How far the change log may be behind. With it, every cluster must have continuous backup. */
+  /** How far the change log may be behind. If this is set, every cluster must have continuous backup. */
   readonly maxLagMs?: number | undefined;
   /** The namespaces whose deletion is routine. */
   readonly ignoreNamespaces?: readonly string[] | undefined;

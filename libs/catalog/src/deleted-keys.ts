@@ -18,7 +18,7 @@ export interface DeletedKeyQuery {
   readonly routine: boolean;
   /** Whether to include deleted keys that have since been recreated. Default: false. */
   readonly recreated?: boolean;
-  /** Gets each key as Latin-1, with the key prefixes of the cluster's API servers. */
+  /** Selects the keys to list. It receives each key as Latin-1, with the key prefixes of the cluster's API servers. */
   readonly matches: (key: string, prefixes: readonly string[]) => boolean;
   readonly limit: number;
 }
@@ -26,7 +26,7 @@ export interface DeletedKeyQuery {
 export interface DeletedObject {
   /** The last state of the key. */
   readonly entry: KeyEntry;
-  /** The base snapshot from which that state can be read. */
+  /** The base snapshot from which the last state of the key can be read. */
   readonly snapshot: string;
   readonly deletedRevision: number;
   readonly deletedAt: WriteTimeBound;

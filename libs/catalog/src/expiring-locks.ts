@@ -45,8 +45,8 @@ export async function findExpiringLock(
     ];
     const locks = await Promise.all(names.map((name) => lock.getLock(name)));
     const earliestExpiry = Math.min(...locks.map((state) => state?.until?.getTime() ?? Infinity));
-    // Writers cannot read a bucket's default lock period. That period is at most the time from the store's creation to
-    // this expiry.
+    // Writers cannot read a bucket's default lock period, so its upper bound is used instead: the time from the store's
+    // creation to the earliest lock expiry.
     const warnBeforeExpiryMs =
       periodMs === undefined
         ? Math.min(2 * DAY_MS, (earliestExpiry - Date.parse(created)) / 4)

@@ -11,7 +11,7 @@ import { abortableCluster, forEachKeyRow, startsWith } from '@etcd-kloset/snapsh
 
 /** The changes to the keys with a prefix during one period. */
 export interface PrefixChanges {
-  /** The base snapshot from which these revisions can be restored. */
+  /** The base snapshot from which the revisions of this period can be restored. */
   readonly summary: SnapshotSummary;
   /** The start of the period, if it is known. */
   readonly after: string | undefined;
@@ -19,7 +19,7 @@ export interface PrefixChanges {
   /** The first and the last revision that changed one of the keys. */
   readonly from: number;
   readonly to: number;
-  /** Without continuous backup, writes that etcd compacted before the next snapshot are not counted. */
+  /** The number of writes. Without continuous backup, writes that etcd compacted before the next snapshot are not counted. */
   readonly written: number;
   readonly deleted: number;
   /** The revision that deleted the most keys. The revision before it is the one to restore after a mistake. */

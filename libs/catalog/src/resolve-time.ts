@@ -35,7 +35,7 @@ import { buildUnrestorableTimeError } from './time-refusals.ts';
 export interface LastKnownState {
   readonly timeline: Timeline;
   readonly state: StateAtTime;
-  /** Undefined if that state cannot be restored. */
+  /** The base snapshot of the last known state, or undefined if the state cannot be restored. */
   readonly base: SnapshotSummary | undefined;
 }
 
@@ -46,8 +46,8 @@ export async function resolveTime(
 ): Promise<Resolved> {
   const { cluster, summary, isLatest } = namedSnapshot;
   const allSnapshots = await listIntactAndRequestedSnapshots(namedSnapshot);
-  // If the clocks of its host and the store disagreed, a snapshot certainly precedes the requested time only if both
-  // clocks say so.
+  // If the clocks of a snapshot's host and of the store disagreed, the snapshot certainly precedes the requested time
+  // only if both clocks say so.
   const isBackupCertainlyBeforeTime = (each: SnapshotSummary): boolean =>
     each.source === 'cluster' &&
     each.insteadOf === undefined &&

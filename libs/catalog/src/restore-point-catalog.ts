@@ -44,7 +44,7 @@ export interface RestorePoints extends RestoreRange {
 }
 
 export interface RestorePointCatalog extends SnapshotCatalog {
-  /** By timeline, then by revision. */
+  /** The restorable ranges, sorted by timeline and then by revision. */
   readonly ranges: readonly RestorePoints[];
   readonly history: StoredHistory;
   /** Ids of the snapshots and segments that the ranges leave out, because they are damaged. */

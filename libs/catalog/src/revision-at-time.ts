@@ -94,7 +94,8 @@ function findLastPossibleRevisionAt(
     segment = findSegmentWithRevision(segments, possibleRevision + 1)
   ) {
     const { writeTimes, notBefore = -Infinity, clockError = 0, timeline } = segment;
-    // For revisions that the follower received late, it knows at most when it lost contact.
+    // Revisions that the follower received late have no write times. At most, the time at which the follower lost
+    // contact with etcd is known.
     if (writeTimes === '' && notBefore - clockError >= timeMs) return possibleRevision;
     for (const [revision, atMs] of decodeWriteTimes(writeTimes)) {
       if (revision <= possibleRevision) continue;

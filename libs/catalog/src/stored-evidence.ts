@@ -39,7 +39,7 @@ import { readSnapshotCatalog } from './restore-point-catalog.ts';
 /** A verified snapshot that cannot be restored, because objects are missing or truncated. */
 interface IncompleteSnapshot {
   readonly id: string;
-  /** The names of those objects, or of the marker that records a permanent loss. */
+  /** The names of the missing or truncated objects, or of the marker that records a permanent loss. */
   readonly missing: readonly string[];
 }
 

@@ -20,9 +20,9 @@ interface UnresolvedTime {
   readonly history: StoredHistory;
   readonly damaged: ReadonlySet<string>;
   readonly last: LastKnownState | undefined;
-  /** The first snapshot after the time. */
+  /** The first snapshot after the requested time. */
   readonly holder: SnapshotSummary | undefined;
-  /** Set if all Kubernetes lease renewals in that snapshot are later than the time. */
+  /** Set if all Kubernetes lease renewals in the snapshot `holder` are later than the requested time. */
   readonly oldestRenewal: Date | undefined;
 }
 
@@ -127,7 +127,7 @@ function findLastRestorableRevision({ timeline, state }: LastKnownState, damaged
   return base && { base, revision };
 }
 
-/** Names the last state that is known to be from before the time. */
+/** Names the last state that is known to be from before the requested time. */
 function describeNearestRestorePoint({ last, damaged }: UnresolvedTime): string {
   const nearestPoint = last && findLastRestorableRevision(last, damaged);
   if (nearestPoint === undefined) return '';

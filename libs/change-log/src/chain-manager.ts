@@ -67,7 +67,7 @@ export class ChainManager {
       return this.chain;
     await this.#state.pending.flush(signal);
     const { clusterId: etcdCluster } = client;
-    // If the watch has omitted changes, a resumed watch would omit them again.
+    // Do not resume if the watch has omitted changes, because a resumed watch would omit them again.
     const resumePoint =
       this.break?.cause === 'omission' ? undefined : await this.#readResumePoint(etcdCluster);
     const storeComparison = resumePoint && (await this.#compareResumePointWithEtcd(client, resumePoint));
@@ -82,7 +82,8 @@ export class ChainManager {
       );
     }
     const revision = Number(await client.linearizableRevision());
-    // The row of this revision links the first segment to the snapshot. An empty cluster has none, and a compaction may hide it.
+    // The row of this revision links the first segment to the snapshot. The row may be unavailable, because the cluster
+    // is empty or has been compacted.
     const recentRevisions = await readRecentRevisions(client, revision, signal);
     const {
       after = 0,

@@ -12,7 +12,10 @@ import { convertWatchEventsToRows } from './watch-events-to-rows.ts';
 
 /** A small HTTP/2 window, so that etcd holds back its responses while the store is unavailable. */
 const WINDOW_BYTES = 128 * 1024;
-/** The watch reports the cluster's revision a second after it has asked. An older report was delayed by a pause. */
+/**
+ * The maximum age of a revision report. The watch reports the cluster's revision one second after requesting it, so an
+ * older report was delayed by a pause.
+ */
 const MAX_REPORT_AGE_MS = 2500;
 
 /** Reads every revision from etcd into the queue, across reconnections, gaps and rollbacks. */

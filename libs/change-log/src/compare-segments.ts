@@ -11,7 +11,10 @@ import {
   SUB,
 } from '@etcd-kloset/mvcc';
 
-/** Kubernetes compacts revisions after five to ten minutes, so older segments cannot be compared. */
+/**
+ * Only segments from this recent period are compared with etcd, because Kubernetes compacts revisions after five to ten
+ * minutes.
+ */
 const COMPARED_PERIOD_MS = 20 * 60_000;
 
 /** Writes that the change log is missing. */
@@ -23,7 +26,10 @@ export interface ChangeLogGap {
 
 /** A segment whose rows differ from etcd's. */
 interface DifferingSegment extends Pick<StoredSegment, 'after' | 'to'> {
-  /** Whether its last revision matches nevertheless. A rollback cannot explain the difference then. */
+  /**
+   * Whether the segment's last revision matches etcd's although other rows differ. If so, a rollback cannot explain the
+   * difference.
+   */
   readonly hasSameLastRow: boolean;
 }
 

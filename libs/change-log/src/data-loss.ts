@@ -44,7 +44,7 @@ export async function findDataLoss(
   const findFirst = (ids: readonly string[], matches: (each: SnapshotSummary) => boolean) =>
     findFirstSummary(cluster, ids, matches, signal);
   const backupBeforeLoss = await findLastUnambiguousBackup(cluster, snapshots, insteadOf, signal);
-  // An imported file does not say which etcd wrote it, so the last backup before it decides.
+  // An imported file does not say which etcd wrote it, so the last live backup before the file is compared instead.
   const liveBackup =
     summary.source === 'cluster'
       ? summary

@@ -3,8 +3,9 @@
  *
  * Invariants:
  * - Every piece of evidence is checked, and one that matches never outweighs one that does not. Any contradiction starts a timeline.
- * - The snapshot records up to which revision its rows link it to the store. If etcd has compacted the end of the stored history, the
- *   number is kept for a follower that is still running, but readers do not rely on it beyond that revision.
+ * - The snapshot records up to which revision its rows link it to the store. If etcd has compacted the end of the
+ *   stored history, the timeline number is kept for a follower that is still running, but readers do not rely on it
+ *   beyond that revision.
  * - The timeline number depends only on the store and the cluster, so concurrent backups agree on it.
  */
 import {
@@ -34,12 +35,12 @@ export interface RowOverlap {
   /** The number of rows in the stored snapshot, and its last revision. */
   readonly storedRows: number;
   readonly storedRevision: number;
-  /** The number of rows that both have, and the highest revision among them. */
+  /** The number of rows that the new and the stored snapshot share, and the highest revision among them. */
   readonly sharedRows: number;
   readonly sharedRevision: number;
   /** The number of new rows up to `storedRevision`, apart from deletions that prove nothing. */
   readonly olderRows: number;
-  /** Whether the two have different rows at a revision that neither has compacted. */
+  /** Whether the new and the stored snapshot have different rows at a revision that neither has compacted. */
   readonly hasDiverged: boolean;
 }
 
@@ -109,7 +110,8 @@ async function findLastRevisionMatchingStore(
     overlap?.sharedRevision ?? 0,
   );
   if (linkedRevision >= end.revision) return linkedRevision;
-  // etcd has compacted the end of the stored history, or has not reached it yet. Only the older rows can link the two.
+  // etcd has compacted the end of the stored history, or has not reached it yet. Only the older rows can link the new
+  // snapshot to the stored history.
   const hasOnlyUnrelatedOldRows = overlap !== undefined && overlap.olderRows > 0 && linkedRevision === 1;
   return hasOnlyUnrelatedOldRows ||
     hasRaftIndexFallen(end, observed) ||

@@ -16,7 +16,7 @@ export class EndedLeases {
   readonly #client: Pick<EtcdClient, 'readKeys'>;
   readonly #limit = createLimiter(REQUESTS_AT_ONCE);
   #waiting = 0;
-  /** After a failure, the requests that were already waiting are dropped. */
+  /** Counts failed lease lookups, so that the requests that were already waiting can be dropped after a failure. */
   #failures = 0;
 
   constructor(client: Pick<EtcdClient, 'readKeys'>) {

@@ -18,7 +18,10 @@ import {
 import { unlessAborted } from '@etcd-kloset/timing';
 import { type FollowOptions } from './follow-options.ts';
 
-/** A snapshot of Kubernetes holds up to ten minutes of history, so more frequent ones would overlap. */
+/**
+ * The minimum time between extra base snapshots. A snapshot of Kubernetes holds up to ten minutes of history, so more
+ * frequent snapshots would overlap.
+ */
 const MIN_INTERVAL_MS = 10 * 60_000;
 /**
  * The follower checks the store again only after it has stored at least this fraction of the replay size limit. It also
@@ -39,7 +42,7 @@ export class ExtraBaseSnapshots {
   readonly #minLimitBytes: number;
   #storedBytes = 0;
   #nextCheckAtBytes: number;
-  /** A time of `performance.now()`. */
+  /** The earliest time for the next extra base snapshot, as a `performance.now()` value in milliseconds. */
   #notBefore = -Infinity;
   #running: Promise<void> | undefined;
   readonly #fail: (error: unknown) => void;

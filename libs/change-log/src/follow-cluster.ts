@@ -26,7 +26,10 @@ import { StoredTimes } from './stored-until-tracker.ts';
 
 /** How often the writer checks that its key is still valid. */
 const STORE_CHECK_MS = 10 * 60_000;
-/** The intervals whose segments are rolled up. Longer ones keep the layout that earlier releases read, and only tests use shorter ones. */
+/**
+ * The range of upload intervals for which segments are rolled up. Longer intervals keep the layout that earlier
+ * releases read, and only tests use shorter intervals.
+ */
 const ROLLED_UP_INTERVALS_MS = { from: 1000, below: 10_000 };
 const PROGRESS_NOTE_MS = 60 * 60_000;
 

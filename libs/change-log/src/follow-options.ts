@@ -47,7 +47,10 @@ export interface FollowOptions extends Pick<Observer, 'note' | 'warn'> {
     ((cluster: Cluster, id: string, activity?: readonly SegmentActivity[]) => void) | undefined;
   /** Called when the follower has missed writes. It then takes a full snapshot. */
   readonly onGap?: ((gap: ChangeLogGap) => void) | undefined;
-  /** Shared by all clusters that this process follows. Default: 64 MiB for this cluster alone. */
+  /**
+   * The memory budget for buffered changes, shared by all clusters that this process follows. Default: 64 MiB for this
+   * cluster alone.
+   */
   readonly memoryBudget?: SharedMemoryBudget | undefined;
   /** Limits how many clusters search for their resume point at once, which needs much memory. Default: no limit. */
   readonly limitConcurrency?: (<T>(work: () => Promise<T>) => Promise<T>) | undefined;

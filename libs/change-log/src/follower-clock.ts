@@ -2,7 +2,10 @@ import { STORE_FILE } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import { clockOffset } from '@etcd-kloset/snapshot-io';
 
-/** The store's clock and the monotonic clock never drift apart by this much between two uploads. */
+/**
+ * A difference of this size counts as a clock jump, because the store's clock and the monotonic clock never drift this
+ * far apart between two uploads.
+ */
 const JUMP_MS = 5000;
 
 /**
@@ -53,7 +56,7 @@ export class FollowerClock {
   /** @throws StorageError */
   async synchronize(storage: Pick<Storage, 'now' | 'stat'>): Promise<void> {
     const sentAt = performance.now();
-    // A backend may derive the time from its last response, so a new response is needed.
+    // Make a request first, because a storage backend may derive the time from its last response.
     await storage.stat(STORE_FILE);
     const storeTime = (await storage.now()).getTime();
     const [offsetMs, requestMs] = [storeTime - performance.now(), performance.now() - sentAt];

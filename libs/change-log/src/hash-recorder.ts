@@ -18,7 +18,7 @@ export class HashRecorder {
   #compactRevision = 1;
   /** The revision of the last compaction, until its hash is recorded. */
   #unhashedCompaction: number | undefined;
-  /** Times of `performance.now()`. */
+  /** The time of the last check, in milliseconds. Like the other times in this class, it is a `performance.now()` value. */
   #checkedAt = -Infinity;
   #hashedAt = performance.now();
   #isCollecting = false;
@@ -29,7 +29,7 @@ export class HashRecorder {
   }
 
   /**
-   * @param revision the last one that was received
+   * @param revision the last revision that was received
    * @param isUninterrupted whether the watch has continued since this call. Otherwise etcd may have answered about another history.
    */
   collectIfDue(client: EtcdClient, revision: number, isUninterrupted: () => boolean): void {

@@ -1,13 +1,13 @@
 /** The watch asks etcd for its revision this often, so a heartbeat cannot be more frequent. */
 const MIN_DELAY_MS = 10_000;
 const MAX_DELAY_MS = 5 * 60_000;
-/** This extra time allows for the next request to etcd, and for the upload. */
+/** Extra time in the deadline for the next segment, which allows for the next request to etcd and for the upload. */
 const SLACK_MS = 30_000;
 
 /** Decides when the follower of an idle cluster stores a heartbeat: after one interval, and then at growing intervals. */
 export class HeartbeatSchedule {
   readonly #everyMs: number;
-  /** Times of `performance.now()`. */
+  /** The time of the last change, in milliseconds. Like the other times in this class, it is a `performance.now()` value. */
   #lastChangeAt = 0;
   #lastSegmentAt = 0;
 

@@ -38,7 +38,10 @@ export type BaseTimeline = Promise<number | undefined>;
 export interface Arrival {
   /** Milliseconds since 1970. */
   readonly atMs: number;
-  /** Whether it may have been written long before, while the follower was stopped, paused or disconnected. */
+  /**
+   * Whether the revision may have been written long before it arrived, while the follower was stopped, paused or
+   * disconnected.
+   */
   readonly isLate: boolean;
   /** See `FollowerClock.errorMs`. */
   readonly clockErrorMs?: number | undefined;
@@ -90,7 +93,8 @@ export class PendingSegment {
     const bytes = concatUnpooled(rows.flatMap(({ key, value }) => [key, value]));
     this.revisions.push({
       ...arrival,
-      // Times must ascend, and a later time is still an upper bound.
+      // Use the previous revision's time if it is later, because times must ascend. A later time is still an upper
+      // bound for the write.
       atMs: Math.max(arrival.atMs, this.revisions.at(-1)?.atMs ?? 0),
       revision: Number(revision),
       bytes,

@@ -18,7 +18,10 @@ import { type WatchedRows } from './watch-events-to-rows.ts';
 const FULL_SEGMENT_BYTES = 8 * 1024 * 1024;
 /** The follower stops reading from etcd while this much is buffered. */
 const MAX_BUFFERED_BYTES = 64 * 1024 * 1024;
-/** Hashes go into a later segment if they take longer than this, or than this share of the interval. */
+/**
+ * How long a segment waits for requested hashes. Hashes that take longer than this, or than `HASH_WAIT_SHARE` of the
+ * upload interval, go into a later segment.
+ */
 const HASH_WAIT_MS = 2000;
 const HASH_WAIT_SHARE = 0.2;
 
@@ -61,7 +64,7 @@ export class PendingSegments {
   /**
    * Starts a new chain of segments after a position.
    *
-   * @param before identifies that revision
+   * @param before identifies the revision at `from`
    * @param previous the id of the stored segment that ends there
    */
   startChain(from: Position, timeline: BaseTimeline, before?: Checkpoint, previous?: string): void {

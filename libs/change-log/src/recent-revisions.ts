@@ -42,7 +42,7 @@ export async function readRecentRevisions(
   signal: AbortSignal,
 ): Promise<RecentRevisions> {
   const recentRevisions = new RecentRevisions(to);
-  // The compaction revision itself may lack deletions.
+  // Start after the compaction revision, because that revision itself may lack its deletions.
   const startRevision = BigInt((await client.oldestRevision(Math.max(1, to - COMPARED_REVISIONS), to)) + 1);
   if (startRevision > to) return recentRevisions;
   try {

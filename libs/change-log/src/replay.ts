@@ -143,7 +143,7 @@ async function* decryptSegments(
     const { index, values } = await openedChunk.sections();
     return { head, rows: decodeRowsPayload(index, values), chunk };
   };
-  // A replay that continues an earlier one starts in the last segment of that one.
+  // A replay that continues an earlier replay starts in the earlier replay's last segment.
   const firstChunk = plannedSegments[0] && decodedChunks?.get(plannedSegments[0].digest);
   if (firstChunk !== undefined) yield { head: plannedSegments[0]!, rows: firstChunk };
   const pendingDecryptions: Promise<DecryptedSegment>[] = [];

@@ -40,7 +40,7 @@ export class StoredTimes {
     this.#reportStoredUntil();
   }
 
-  /** Records that the cluster's revision was at most this one at a time. */
+  /** Records that the cluster's revision was at most `revision` at `time`. */
   recordClusterRevision(revision: number, time: Date): void {
     if (this.#observed.at(-1)?.revision === revision || this.#observed.length === MAX_OBSERVATIONS)
       this.#observed.pop();

@@ -133,7 +133,7 @@ export async function verifyChangeLog(
   );
 }
 
-/** The hashes that can be recomputed from a snapshot and the change log after it, by revision. */
+/** The hashes that can be recomputed from a snapshot and the change log after it, sorted by revision. */
 function selectRecomputableHashes(
   base: SnapshotSummary,
   segments: readonly SegmentOutline[],
@@ -165,7 +165,7 @@ async function replayIfPossible(
   }
 }
 
-/** @param hashes by revision */
+/** @param hashes sorted by revision */
 async function recomputeAndCompareHashes(
   state: OpenedSnapshot,
   base: SnapshotSummary,

@@ -17,7 +17,10 @@ export interface WatchedRow {
 
 export interface WatchedRows {
   readonly revision: bigint;
-  /** In database order. An empty list is a progress notification from a member that is at this revision. */
+  /**
+   * The rows of the revision, in database order. An empty list is a progress notification from a member that is at this
+   * revision.
+   */
   readonly rows: readonly WatchedRow[];
   readonly gap: Gap | undefined;
 }

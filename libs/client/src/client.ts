@@ -128,7 +128,7 @@ export async function* itemsOf<Item>(
 
 const MIB = 1024 * 1024;
 
-/** This is ten times the size of the largest page of snapshots. */
+/** The size limit for a JSON response. It is ten times the size of the largest page of snapshots. */
 const MAX_DOCUMENT_BYTES = 64 * MIB;
 /** The limit for an error response or a single event. It is a thousand times what the API sends. */
 export const MAX_MESSAGE_BYTES = MIB;

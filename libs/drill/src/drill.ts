@@ -55,9 +55,12 @@ export interface DrillOptions extends Observer {
   readonly tools: DrillTools;
   /** Any revision in the snapshot or in the change log after it. Default: the snapshot's last revision. */
   readonly revision?: number | undefined;
-  /** Needs space for two copies of the database. Default: the system's temporary folder. */
+  /**
+   * The folder for the drill's temporary files. It needs space for two copies of the database. Default: the system's
+   * temporary folder.
+   */
   readonly temporaryFolder?: string | undefined;
-  /** A limit on the disk space to use there. Default: all free space. */
+  /** A limit on the disk space to use in `temporaryFolder`. Default: all free space. */
   readonly temporaryBytes?: number | undefined;
   readonly probe?: Probe | undefined;
   /** Whether to save the result in the store, which needs an owner or maintenance key. Default: true. */
@@ -78,7 +81,7 @@ export interface DrillResult {
   /** Whether the members verified the snapshot when it was taken. Undefined if its record is unreadable. */
   readonly proof: SnapshotSummary['proof'] | undefined;
   readonly proofReason: string | undefined;
-  /** Undefined if the drill failed before etcd reported it. */
+  /** The revision of the restored etcd, or undefined if the drill failed before etcd reported it. */
   readonly revision: number | undefined;
   readonly keys: number | undefined;
   /** The time from the first request to the store until etcd served requests. */
@@ -86,7 +89,7 @@ export interface DrillResult {
   readonly stages: Readonly<Partial<Record<DrillStage, number>>>;
   readonly etcd: string;
   readonly warnings: readonly string[];
-  /** The id of its report in the store. */
+  /** The id of the drill's report in the store. */
   readonly report: string | undefined;
 }
 

@@ -23,9 +23,12 @@ export interface EtcdReader {
 }
 
 const CALL_LIMIT_MS = 10_000;
-/** etcd reads its whole database for a hash, and its whole index for a count. */
+/**
+ * The timeout for hashing or counting keys. It is long, because etcd reads its whole database for a hash, and its whole
+ * index for a count.
+ */
 const SCAN_LIMIT_MS = 15 * 60_000;
-/** As a key it is the lowest one. As the end of a range it means "no end". */
+/** A single zero byte. As a key, it is the lowest possible key. As the end of a range, it means "no end". */
 const ZERO = Buffer.from([0]);
 
 class Etcd3WithHashKV extends Etcd3 {
@@ -40,9 +43,10 @@ export function createEtcdReader(endpoint: string, signal: AbortSignal | undefin
   const etcd = new Etcd3WithHashKV({
     hosts: endpoint,
     grpcOptions: {
-      // Otherwise HTTP_PROXY would apply to this loopback connection.
+      // Disable the proxy, because HTTP_PROXY would otherwise apply to this loopback connection.
       'grpc.enable_http_proxy': 0,
-      // Otherwise a new reader would inherit the backoff of one that found the port closed.
+      // Use a separate subchannel pool, so that a new reader does not inherit the backoff of an earlier reader that
+      // found the port closed.
       'grpc.use_local_subchannel_pool': 1,
     },
   });

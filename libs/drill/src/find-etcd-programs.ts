@@ -15,7 +15,7 @@ export interface DrillTools {
   readonly restore: RestoreTool;
   readonly etcd: {
     readonly path: string;
-    /** Such as 3.5.16. */
+    /** The etcd version, such as 3.5.16. */
     readonly version: string;
   };
 }

@@ -33,9 +33,9 @@ interface ThrowawayOptions {
 /** How many ports are tried, because another process may take a free port before etcd binds it. */
 const PORTS = 5;
 const POLL_MS = 50;
-/** A database of 8 GB needs a minute or two. */
+/** The timeout for starting etcd. With a database of 8 GB, etcd needs a minute or two. */
 const START_LIMIT_MS = 15 * 60_000;
-/** etcd needs time to close its database. */
+/** How long etcd is given to close its database when it is stopped. */
 const STOP_LIMIT_MS = 5_000;
 /** How long to wait for an exit after a request failed. A dying process closes its connections first. */
 const END_MS = 1_000;

@@ -8,7 +8,7 @@ const JOINING_SCRIPTS =
     .map((script) => `\\p{Script=${script}}`)
     .join('');
 /**
- * Matches legitimate joiners: those in the scripts above and in composite emoji. Any other joiner is just an
+ * Matches legitimate joiners: those in `JOINING_SCRIPTS` and in composite emoji. Any other joiner is just an
  * invisible character.
  */
 const JOINER = [

@@ -4,7 +4,7 @@
 export type ErrorContext = Readonly<Record<string, string | number | boolean | undefined>>;
 
 export interface KlosetErrorOptions {
-  /** What the user can do about it: one sentence in the imperative, shown below the message. */
+  /** What the user can do about the error: one sentence in the imperative, shown below the message. */
   readonly advice?: string;
   /** True if the same call may succeed later without any intervention. Default: false. */
   readonly retryable?: boolean;

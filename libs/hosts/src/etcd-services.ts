@@ -74,7 +74,7 @@ async function findContainerizedEtcd(
     const container = await parseContainerRun(files, words, service.variables);
     if (container === undefined) continue;
     const startCommand = resolveCommandLine(container, 'etcd');
-    // A command line that still starts with a flag goes to the entry point of an image that is not etcd.
+    // Skip a command line that still starts with a flag, because it is passed to the entry point of an image that is not etcd.
     const command =
       startCommand[0]?.startsWith('-') === true
         ? undefined

@@ -19,12 +19,14 @@ export interface EtcdTool {
 const PROGRAMS = ['etcdutl', 'etcdctl', 'etcd'] as const;
 
 /**
- * Where images keep the programs: those of etcd and Kubernetes in the first folder, Red Hat's in the second.
+ * The folders in which container images keep the etcd programs. The etcd and Kubernetes images use /usr/local/bin, and
+ * Red Hat's use /usr/bin.
  */
 const IMAGE_FOLDERS = ['/usr/local/bin', '/usr/bin', '/bin'];
 
 /**
- * Further folders on hosts. kubespray on Flatcar uses /opt/bin, and OpenShift's backup script the last one.
+ * Additional folders to search for etcd programs on a host. kubespray on Flatcar uses /opt/bin, and OpenShift's backup
+ * script uses the folder under /etc/kubernetes.
  */
 const HOST_FOLDERS = ['/usr/sbin', '/sbin', '/opt/bin', '/etc/kubernetes/static-pod-resources/bin'];
 
@@ -192,8 +194,8 @@ async function isSafeBinary(handle: FileHandle): Promise<boolean> {
 const UNPRIVILEGED_ID = 65_534;
 
 /**
- * Runs a program to get its version, or returns undefined if it cannot run. It may come from any image on the
- * host, so it runs as `nobody`, and through the file descriptor that was checked.
+ * Runs a program to get its version, or returns undefined if it cannot run. The program may come from any image on the
+ * host, so it runs as `nobody` and is executed through the file descriptor that passed the safety check.
  */
 async function readProgramVersion(
   handle: FileHandle,

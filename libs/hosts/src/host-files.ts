@@ -69,7 +69,7 @@ function readSymlinkTarget(file: string): string | undefined {
   }
 }
 
-/** Above the 10 MiB that the kubelet allows for a manifest. */
+/** The size limit for reading a host file. It is above the 10 MiB that the kubelet allows for a manifest. */
 const MAX_BYTES = 16 * 1024 * 1024;
 
 /**

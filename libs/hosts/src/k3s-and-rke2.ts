@@ -179,8 +179,8 @@ async function findNonEtcdDatastoreError(
 }
 
 /**
- * Reads etcd's configuration. After a member has joined, that may omit its advertised peer URLs, so its
- * listen URLs are the default.
+ * Reads etcd's configuration. After a member has joined, the file may omit the advertised peer URLs, so they default to
+ * the listen peer URLs.
  */
 async function readEmbeddedEtcdSettings(files: HostFiles, file: string): Promise<EtcdSettings> {
   const text = await readHostText(files, file);

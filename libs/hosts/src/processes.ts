@@ -4,7 +4,7 @@ import { type HostFiles } from './host-files.ts';
 
 interface HostProcess {
   readonly pid: number;
-  /** Its folder in /proc. */
+  /** The process's folder in /proc. */
   readonly folder: string;
 }
 
@@ -64,8 +64,8 @@ export async function readFileIdentity(file: string): Promise<string | undefined
 }
 
 /**
- * Finds the processes that were started from one of these manifests, which must contain all their arguments.
- * The name is not enough, because the API server of another cluster may run on this host.
+ * Finds the processes that were started from one of these manifests. A process matches only if the manifest contains
+ * all its arguments. The process name is not enough, because the API server of another cluster may run on this host.
  */
 export async function findProcessesStartedFrom(
   files: HostFiles,

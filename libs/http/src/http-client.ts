@@ -141,7 +141,8 @@ export class HttpClient {
         servername: serverName(proxy.url),
         prepare: () => Promise.resolve().then(() => ({ secureContext: loadSecureContext() })),
       });
-      // tinyproxy closes the connection after each response without announcing it, which would fail the next request.
+      // Do not reuse the connection. tinyproxy closes it after each response without announcing that, so the next
+      // request would fail.
       request.once('response', () => (request.shouldKeepAlive = false));
       return request;
     }
@@ -177,7 +178,7 @@ function sendAndAwaitResponse(
       if (response === undefined && !request.writableEnded) request.end(body);
     };
     const onAbort = (): void => {
-      // A request that is still waiting for its connection emits no error until it has one.
+      // Reject directly, because a request that is still waiting for its connection emits no error until it is connected.
       reject(signal.reason as Error);
       (response ?? request).destroy(signal.reason as Error);
     };
@@ -192,7 +193,8 @@ function sendAndAwaitResponse(
       // Prevent an unhandled `error` event before the caller starts reading. The caller still gets the error when it
       // reads the body.
       response.on('error', () => undefined);
-      // MinIO closes the connection after a 403 or a 412 without announcing it, which would fail the next request.
+      // Do not reuse the connection. MinIO closes it after a 403 or a 412 without announcing that, so the next request
+      // would fail.
       if (response.statusCode! >= 400 && response.statusCode !== 404) request.shouldKeepAlive = false;
       if (!request.writableEnded) response.once('close', () => request.destroy());
       resolve(response);

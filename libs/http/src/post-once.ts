@@ -25,7 +25,7 @@ const LIMITS = { connectMs: 5_000, wholeMs: 20_000, answerBytes: 65_536 };
 export interface PostOptions {
   readonly body: Uint8Array;
   readonly headers: OutgoingHttpHeaders;
-  /** Whether the URL may resolve to a private address. The proxy's own address always may. */
+  /** Whether the URL may resolve to a private address. The proxy itself may always have a private address. */
   readonly allowPrivate: boolean;
   /** The DNS resolver. Default: the system resolver. */
   readonly resolve?: Resolve | undefined;

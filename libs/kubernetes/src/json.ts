@@ -38,7 +38,8 @@ export function setField(object: Record<string, Json>, name: string, value: Json
 const LONG_NUMBER = /\d{16}/;
 
 /**
- * This is far deeper than any real object, and shallow enough that recursive code cannot overflow the stack.
+ * The nesting limit for parsed JSON. It is far deeper than any real object, and shallow enough that recursive code
+ * cannot overflow the stack.
  */
 const MAX_DEPTH = 500;
 

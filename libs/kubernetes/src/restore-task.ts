@@ -59,6 +59,9 @@ export interface ReplacePrefixTask {
   readonly source: TicketSource;
   readonly etcd: EtcdAccess;
   readonly prefix: string;
-  /** `check` writes nothing. `undo` also accepts a restore point without any such key, and then deletes them all. */
+  /**
+   * `check` writes nothing. `undo` also accepts a restore point that has no key with the prefix, and then deletes all
+   * keys with the prefix.
+   */
   readonly mode: 'check' | 'write' | 'undo';
 }

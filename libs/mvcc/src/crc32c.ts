@@ -15,7 +15,7 @@ const POLYNOMIAL = 0x82f63b78;
  * Tables are built on first use. Few are needed, because row lengths repeat.
  */
 export function combineCrc32c(crcA: number, crcB: number, lengthB: number): number {
-  // Signed integers stay in registers, and unsigned ones above 2^31 do not.
+  // Use a signed integer, because signed integers stay in registers and unsigned ones above 2^31 do not.
   let crc = crcA | 0;
   let remainingBits = lengthB;
   for (let digitPosition = 0; remainingBits > 0; digitPosition++) {

@@ -10,8 +10,8 @@ export const TOMBSTONE_KEY_SIZE = 18;
 const UNDERSCORE = 0x5f;
 const TOMBSTONE_MARK = 0x74;
 /**
- * Above this, a main revision cannot be represented exactly. Reaching it would take 2,800 years at 100,000
- * writes per second.
+ * The limit for the upper 32 bits of a main revision. A larger revision cannot be represented exactly. Reaching the
+ * limit would take 2,800 years at 100,000 writes per second.
  */
 const MAX_HIGH_WORD = 0x1f_ffff;
 

@@ -59,7 +59,7 @@ export interface RowSequence {
 const BLOCK_ROWS = 16_384;
 
 interface RowLogOptions {
-  /** Rows kept in memory; later ones go to the spill file. Default: 262,144 (14 MiB). */
+  /** The number of rows that are kept in memory. Later rows go to the spill file. Default: 262,144 (14 MiB). */
   readonly memoryRows?: number;
   /** Opens the spill file when it is first needed. The log closes it. */
   readonly openSpill: () => number;

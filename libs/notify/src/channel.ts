@@ -17,7 +17,10 @@ import {
 import { sendEmail } from './send-email.ts';
 import { type NotifiedIncident } from './state.ts';
 
-/** healthchecks.io keeps the first 100 kB of a ping; self-hosted instances keep 10 kB by default. */
+/**
+ * The length limit for the text of a heartbeat ping. healthchecks.io keeps the first 100 kB of a ping; self-hosted
+ * instances keep 10 kB by default.
+ */
 const PING_LENGTH = 3000;
 
 /** Sends to one channel, in its format. Every method makes one attempt, and throws a KlosetError if it fails. */

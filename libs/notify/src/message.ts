@@ -20,7 +20,7 @@ export interface Message {
 
 /** A text of this length fits into every format, even after escaping. */
 const MAX_DETAILS = 2500;
-/** A long error message must not push the remedy out of the details. */
+/** The length limit for a cause, so that a long error message does not push the remedy out of the details. */
 const MAX_CAUSE = 1000;
 
 export function describeEvent(event: CloudEvent, publicUrl: string | undefined): Message {
@@ -100,7 +100,8 @@ const PROBLEM_EVENTS: ReadonlySet<string> = new Set([
 /** Whether an incident or its resolution already reports this event. Sending the event too would notify people twice. */
 export function isReportedAsProblem({ type, data }: CloudEvent): boolean {
   if (type === 'snapshot.found') return 'endedKeys' in data;
-  // A drill of an older revision says nothing about the latest snapshot.
+  // A failed drill (test restore) of an older revision is not reported as a problem, because it says nothing about the
+  // latest snapshot.
   if (type === 'drill.failed') return !('revision' in data);
   return PROBLEM_EVENTS.has(type);
 }

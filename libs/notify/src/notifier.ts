@@ -110,7 +110,9 @@ export class Notifier {
         await save({ told }, true);
         continue;
       }
-      // PagerDuty may have opened the alert although its answer was lost, and it ignores the resolution of an unknown one.
+      // After a failed delivery to PagerDuty, record the incident as unconfirmed, because PagerDuty may have opened the
+      // alert although its response was lost. Resolving it later is safe, because PagerDuty ignores the resolution of
+      // an unknown alert.
       const mayHaveOpenedAlert = !isResolution && settings.format === 'pagerduty';
       if (mayHaveOpenedAlert)
         told = [...otherIncidents, ...incidents.map((incident) => ({ ...incident, isUnconfirmed: true }))];

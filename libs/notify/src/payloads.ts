@@ -83,7 +83,10 @@ export function buildPagerDutyResolve(dedupKey: string): object {
   return { event_action: 'resolve', dedup_key: dedupKey };
 }
 
-/** Hashed, because PagerDuty allows 255 characters. The source tells installations apart. */
+/**
+ * Builds an incident's deduplication key. The key is hashed, because PagerDuty allows only 255 characters. The source
+ * tells installations apart.
+ */
 export function buildDedupKey(source: string, key: string): string {
   return `etcd-kloset-${hash('sha256', `${source} ${key}`, 'hex').slice(0, 32)}`;
 }

@@ -53,7 +53,8 @@ export async function sendEmail(
       headers: { 'Auto-Submitted': 'auto-generated' },
     });
     const { rejectedErrors = [] } = await unlessAborted(pendingSend, signal);
-    // The other recipients have the message, but a recipient who gets none must not go unnoticed.
+    // Fail if any recipient was rejected, even though the others received the message, so that the rejection does not
+    // go unnoticed.
     if (rejectedErrors[0] !== undefined) throw rejectedErrors[0];
   } catch (error) {
     if (error instanceof HttpError) throw toWebhookError(error);

@@ -65,7 +65,7 @@ export interface Problem {
   /** The position in the file, counted from 1. */
   readonly line?: number;
   readonly column?: number;
-  /** A sentence. */
+  /** A sentence that describes the error. */
   readonly message: string;
 }
 

@@ -4,7 +4,7 @@ export const STATE_FOLDER = '/var/lib/etcd-kloset';
 /** Where programs are copied to on a host: into the first of these folders that has space and is not mounted `noexec`. */
 export const PROGRAM_FOLDERS = [STATE_FOLDER, '/opt/etcd-kloset-recovery'] as const;
 
-/** An upper bound for the unpacked program. */
+/** An upper bound for the size of the unpacked program. */
 export const PROGRAM_BYTES = 200_000_000;
 
 /** The space that must remain free after a program is copied. The disk is often etcd's, which fails when it is full. */

@@ -24,7 +24,7 @@ export interface RecoveryPlan {
   /** The new cluster's token, which also identifies the recovery. */
   readonly token: string;
   readonly members: InitialCluster;
-  /** RFC 3339. */
+  /** When the plan was created, in RFC 3339 format. */
   readonly madeAt: string;
   /** The member whose host created the plan. */
   readonly madeOn: string;
@@ -58,7 +58,7 @@ interface RequestedPoint {
   /** `latest`, a snapshot id, or a prefix of one. */
   readonly reference: string;
   readonly revision?: number | undefined;
-  /** The text of `--time`. A text such as `10m ago` means another time on each run. */
+  /** The text of `--time`. A text such as `10m ago` resolves to a different time on each run. */
   readonly time?: string | undefined;
 }
 

@@ -1,6 +1,9 @@
 import { formatNameList } from '@etcd-kloset/errors';
 
-/** With one check each second, no wait is silent for ten seconds, even on a busy machine. */
+/**
+ * How long a command may be silent before a notice is printed. Silence is checked once per second, so it never lasts
+ * ten seconds, even on a busy machine.
+ */
 const MAX_SILENCE_MS = 8000;
 const CHECK_MS = 1000;
 

@@ -58,8 +58,8 @@ interface CopiedCluster {
 type Place = Parameters<typeof listSegmentsInObject>[0];
 
 /**
- * The time allowed for an upload when predicting an object's arrival in the target, which dates the object from the end
- * of its upload.
+ * The time allowed for an upload when predicting an object's timestamp in the target store. The target sets the
+ * timestamp when the upload ends.
  */
 const UPLOAD_ALLOWANCE_MS = 60_000;
 const LIMITS = { atOnce: 8, bytes: 64 * 1024 * 1024, sizeOf: ({ size }: ListedSegment) => size };
@@ -168,7 +168,8 @@ export async function copyChangeLog(
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw preferAbortReason(error, signal);
     warn?.(`the change log was not copied: ${error.message}`);
-    // Credentials that were issued before continuous backup existed may not list the change log, and there may be none.
+    // Mark the copy as incomplete only if objects are known to be needed. Credentials that predate continuous backup
+    // may lack permission to list the change log, and the cluster may not have one.
     if (neededObjects.length > 0) totals.isIncomplete = true;
   }
   return totals;

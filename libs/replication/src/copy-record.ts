@@ -101,7 +101,7 @@ function conflictingRecordError(name: string, to: Store): SnapshotOperationError
 
 /**
  * Copies the cluster configurations, which hold the cluster's name, that the target lacks. A corrupt one is
- * skipped, because the next backup wrote a new one. A number that exists in the target is left unchanged.
+ * skipped, because the next backup wrote a new one. A configuration whose number already exists in the target is left unchanged.
  *
  * @param targetConfigNumbers the configuration numbers in the target
  */
@@ -129,8 +129,8 @@ export async function copyClusterConfigObjects(
 }
 
 /**
- * An interrupted prune can delete a record but leave its `forgotten` marker, which then applies to a new copy
- * too.
+ * Warns about copied snapshots that are marked as forgotten in the target. An interrupted prune can delete a record but
+ * leave its `forgotten` marker, which then applies to a new copy too.
  */
 export function warnIfForgottenInTarget(
   to: Store,

@@ -100,7 +100,7 @@ async function copyEpochAnnouncement(from: Store, to: Store, keyFile: string): P
 
 export interface StoreLike {
   readonly store: Store;
-  /** The names of its key files, without their folder. */
+  /** The names of the new store's key files, without their folder. */
   readonly keyFiles: readonly string[];
 }
 
@@ -143,7 +143,7 @@ function noKeyFileError({ storage }: Store): KlosetStoreError {
   );
 }
 
-/** Real key files are far smaller than this. */
+/** The size limit for a key file. Real key files are far smaller. */
 const MAX_KEY_FILE_BYTES = 1024 * 1024;
 
 /** Lists the names of the key files, without their folder. */

@@ -54,7 +54,7 @@ interface RequiredObjects {
   readonly needs: readonly NeededObject[];
   /** The lost objects that have a replacement. */
   readonly replaced: readonly NeededObject[];
-  /** Whether the snapshot can do without an object that cannot be copied. */
+  /** Whether the snapshot may be copied without this object if copying the object fails. */
   readonly isDispensable: (need: NeededObject) => boolean;
   /**
    * Whether the snapshot is incomplete in the source, and only a key could tell whether the target has the

@@ -23,7 +23,7 @@ export function assessColdStorage(plan: ThawPlan): ColdStorageVerdict {
 }
 
 /**
- * Refuses a snapshot whose database is in cold storage. It needs no owner key.
+ * Refuses a snapshot whose database is in cold storage. The check needs no owner key.
  *
  * @returns the warnings
  * @throws the result of `createRefusal`; StorageError; the signal's reason

@@ -33,7 +33,10 @@ export interface RestoreChoices extends RevisionBumpChoices {
   readonly prefix?: Uint8Array | undefined;
   /** Set if the result is downloaded. A download cannot carry a warning, so data that contradicts etcd's hashes is refused. */
   readonly isDownload?: boolean | undefined;
-  /** Set if the destination keeps its own users, or the plan's `authentication` is shown instead of the warning about them. */
+  /**
+   * Set if the destination keeps its own users, or the plan's `authentication` is shown instead of the warning about
+   * restored users.
+   */
   readonly hasOwnUsers?: boolean | undefined;
   /** The choice of users, and what is known about those of the cluster that is replaced. */
   readonly authentication?: AuthenticationRequest | undefined;
@@ -42,7 +45,7 @@ export interface RestoreChoices extends RevisionBumpChoices {
 export interface RestorePlan extends Omit<SelectedPoint, 'openState'>, RevisionBump {
   /** The state to write. Writing it does not verify it again, and does not repeat the plan's warnings. */
   readonly snapshot: OpenedSnapshot;
-  /** The verification of the restore point, which is not that of the base snapshot. */
+  /** The verification status of the restore point itself, as opposed to that of its base snapshot. */
   readonly verification: Verification;
   /** The alarms and the authentication setting that come from the base snapshot, like its users and attachments. */
   readonly baseState: StoredState;

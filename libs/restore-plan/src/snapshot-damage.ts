@@ -22,7 +22,7 @@ export async function findSnapshotDamage(
   signal: AbortSignal | undefined,
 ): Promise<SnapshotDamage | undefined> {
   const { cluster, summary, map, loss } = snapshot;
-  // The plan has a more exact warning for a loss that `repair` has recorded.
+  // Do not report a loss that `repair` has recorded, because the restore plan has a more precise warning for it.
   if (loss !== undefined) return undefined;
   const warning = await ignoreObjectError(findMissingObjectsWarning(cluster, listing, summary.id), signal);
   if (warning === undefined) return undefined;

@@ -2,7 +2,7 @@ import { findHighestRevision } from '@etcd-kloset/kloset';
 import { isKubernetesSnapshot, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { computeClusterId, parseInitialCluster } from './data-dir/initial-cluster.ts';
 
-/** etcd's own advice for restoring Kubernetes (etcd documentation, "Disaster recovery"). */
+/** The revision bump that etcd recommends for restoring Kubernetes (etcd documentation, "Disaster recovery"). */
 export const KUBERNETES_BUMP = 1_000_000_000;
 
 /**

@@ -79,7 +79,8 @@ export async function planFileLayout(
       originalStatusHash.addRowByCrc(originalTotals.crc, originalTotals.bytes);
       writtenHash.addRowByCrc(plannedTotals.crc, plannedTotals.bytes);
       lastRevision = plannedTotals.lastMain;
-      // In a restore of one prefix, the last revision may belong to other keys, but clients have seen it.
+      // When restoring one prefix, start from at least the snapshot's revision. The last write may be outside the
+      // prefix, but clients have seen its revision.
       const revisionBeforeBump =
         keySubset === undefined ? lastRevision : Math.max(lastRevision, summary.revision);
       if (bumpRevision !== 0) revisionAfterBump = computeBumpedRevision(revisionBeforeBump, bumpRevision);

@@ -6,7 +6,10 @@ import { KeyMap } from '@etcd-kloset/mvcc';
  * missing. A client that still needs the key has an hour to renew the lease or to write the key again.
  */
 export const LEASE_SECONDS = 3600;
-/** The TTL that a Kubernetes API server requests. While its key exists, the `kubernetes` Service sends traffic to its address. */
+/**
+ * The lease TTL that a Kubernetes API server requests. While the leased key exists, the `kubernetes` Service sends
+ * traffic to that API server's address.
+ */
 const API_SERVER_LEASE_SECONDS = 15;
 const API_SERVER_KEY = /^(?:\/[^/]+){1,4}\/(?:master|peerserver)leases\//;
 
@@ -18,10 +21,10 @@ export function isLeaseBucket(name: Uint8Array): boolean {
 
 /** A lease that had to be recreated without knowing its granted TTL. */
 export interface GuessedLease {
-  /** Hexadecimal, as `etcdctl lease` takes it. */
+  /** The lease id in hexadecimal, as `etcdctl lease` takes it. */
   readonly id: string;
   readonly ttlSeconds: number;
-  /** The keys that are attached to it, in Latin-1. */
+  /** The keys that are attached to the lease, in Latin-1. */
   readonly keys: readonly string[];
 }
 

@@ -85,7 +85,8 @@ export async function requireUnambiguousLatest({
   // If the latest snapshot has less than a tenth of the other's rows, the advice lists the other snapshot first.
   const choices =
     10 * summary.rows.total < (otherSummary?.rows.total ?? 0) ? [insteadOf, id] : [id, insteadOf];
-  // An imported file or an unreadable snapshot does not say which etcd it is from.
+  // If the other snapshot is imported or unreadable, its source etcd is unknown, so the message also names data loss as
+  // a possible cause.
   const message =
     otherSummary?.source === 'cluster'
       ? `${summary.cluster} may refer to two clusters: the latest snapshot is ${describeSnapshotOrigin(summary)}, and the last one of the other cluster is ${otherOrigin}`
@@ -223,7 +224,7 @@ export async function deriveSnapshotAtRevision(
   }
   return {
     ...snapshot,
-    // A bumped revision leaves revision numbers without any row.
+    // Take the revision from the rows instead of the request, because a revision bump leaves revision numbers that have no row.
     summary: {
       ...summary,
       revision: Math.max(lastRevision, summary.compactRevision),
@@ -235,7 +236,7 @@ export async function deriveSnapshotAtRevision(
   };
 }
 
-/** Enough for a little more than an hour of changes in a busy cluster. */
+/** The limit on the changes that a replay holds. It is enough for a little more than an hour of changes in a busy cluster. */
 const MAX_HELD_BYTES = 64 * 1024 * 1024;
 
 /** Compacts the replayed state as etcd had it at that revision. Otherwise a day of changes could exceed etcd's quota. */

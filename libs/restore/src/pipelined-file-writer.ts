@@ -4,7 +4,10 @@ import { type FileHandle } from 'node:fs/promises';
 const PARTS_PER_WRITE = 4;
 /** The maximum number of parts that have been accepted but not yet written. */
 export const MAX_PARTS_IN_FLIGHT = 2 * PARTS_PER_WRITE;
-/** Data is flushed at this interval. One flush at the end would take as long as the rest of the restore. */
+/**
+ * The file is flushed each time this many bytes have been written. One flush at the end would take as long as the rest
+ * of the restore.
+ */
 const FLUSH_BYTES = 32 * 1024 * 1024;
 
 /** Writes a file sequentially in the background while the caller produces the next parts. */

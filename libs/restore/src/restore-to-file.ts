@@ -81,7 +81,7 @@ async function writeRestoredFile(
     if (restoredFile.guessedLeases.length > 0 && !hasPreparedRowsAndLeases(snapshot))
       observer.warn?.(formatLeaseWarning(restoredFile.guessedLeases));
     const verification = await determineVerificationStatus(snapshot);
-    // The proof of a snapshot is already part of `restoreWarnings`.
+    // Report the verification only for a replayed state, because `restoreWarnings` already covers the proof of a plain snapshot.
     if (snapshot.verify !== undefined)
       (verification.status === 'verified' ? observer.note : observer.warn)?.(
         describeVerification(verification, snapshot.summary.revision),
@@ -110,13 +110,13 @@ async function writeRestoredFile(
   }
 }
 
-/** Just below the maximum of glibc's dynamic mmap threshold. */
+/** A buffer size in bytes, just below the maximum of glibc's dynamic mmap threshold. */
 const LARGE = 31 * 1024 * 1024;
 
 /**
  * Makes glibc reuse the memory of opened chunks. By default it maps every large buffer afresh and unmaps it
- * when it is freed. Freeing one larger buffer raises that threshold. This buffer is never touched, so it uses
- * no memory.
+ * when it is freed. Freeing one larger buffer raises the size threshold for this behaviour. This buffer is never
+ * touched, so it uses no memory.
  */
 function raiseMmapThreshold(): void {
   Buffer.allocUnsafeSlow(LARGE).buffer.transfer(0);

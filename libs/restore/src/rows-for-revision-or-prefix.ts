@@ -122,7 +122,7 @@ function createRowSelector(
   const visit: KeyRowVisitor = (rows, row, chunk) => {
     const key = rows.userKey(row);
     leases.recordKeyLease(key ?? NO_KEY, rows.lease(row));
-    // An empty row without a key comes from a revision bump, and does not count.
+    // Do not count an empty row as a keyless row, because it comes from a revision bump.
     if (key === undefined && rows.valueSize(row) > 0) keylessRowCount++;
     if (key === undefined || rows.main(row) > compactedUpTo) markLive(rowTrackers[chunk]!, row, 0);
     else

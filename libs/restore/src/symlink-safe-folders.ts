@@ -41,7 +41,7 @@ export async function chownContents(
     for (const name of await readdir(descriptorPath)) {
       const childPath = path.join(descriptorPath, name);
       const stats = await lstat(childPath);
-      // Change the content first, so that the new owner cannot add anything to the folder while it is being
+      // Change the owner of the content first, so that the new owner cannot add anything to the folder while it is being
       // traversed.
       if (stats.isDirectory()) await chownContents(childPath, owner);
       if (stats.uid !== owner.uid || stats.gid !== owner.gid) await lchown(childPath, owner.uid, owner.gid);

@@ -50,7 +50,7 @@ export async function removeLeftovers(
   isTemporary: (name: string) => boolean,
   { note, warn }: Observer,
 ): Promise<void> {
-  // A user may be able to traverse a folder without being able to list it.
+  // Ignore a failed listing, because a user may have permission to traverse a folder but not to list it.
   for (const name of (await readdir(folder).catch(() => [])).filter(isTemporary)) {
     const leftoverPath = path.join(folder, name);
     const stats = await lstat(leftoverPath).catch(() => undefined);

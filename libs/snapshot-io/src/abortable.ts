@@ -1,7 +1,10 @@
 import { type Cluster, type Store } from '@etcd-kloset/kloset';
 import { withSignal } from '@etcd-kloset/storage';
 
-/** Aborted work can fail with many different errors. Returns the abort reason instead, if there is one. */
+/**
+ * Returns the signal's abort reason, if there is one, in place of the error, because aborted work can fail with many
+ * different errors.
+ */
 export function preferAbortReason(error: unknown, signal: AbortSignal | undefined): unknown {
   return signal?.aborted === true ? signal.reason : error;
 }

@@ -1,13 +1,14 @@
 import { type Cluster, KlosetStoreError } from '@etcd-kloset/kloset';
 
 /**
- * With a larger clock skew, snapshots would sort in the wrong order and retention would keep the wrong ones.
+ * The largest tolerated clock skew between this host and the store. With more skew, snapshots would sort in the wrong
+ * order, so retention would keep the wrong ones.
  */
 export const MAX_CLOCK_SKEW_MS = 5 * 60 * 1000;
 
-/** Some stores report only whole seconds. */
+/** The assumed resolution of a store's clock. Some stores report only whole seconds. */
 const STORE_RESOLUTION_MS = 1000;
-/** A smaller difference is no evidence of a wrong clock. */
+/** The host's and the store's clocks may differ by this much without indicating that either is wrong. */
 const CLOCK_TOLERANCE_MS = 2 * STORE_RESOLUTION_MS;
 
 /**

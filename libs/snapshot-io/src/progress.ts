@@ -8,7 +8,7 @@ export type Progress =
       readonly knownRows: number;
       /** The new rows, plus known rows that are rewritten. */
       readonly rowsToStore: number;
-      /** How many of those rows are stored so far. `bytes` is their size. */
+      /** How many of the `rowsToStore` rows have been stored so far. `bytes` is their size. */
       readonly rows: number;
       readonly bytes: number;
     }

@@ -271,7 +271,10 @@ function decompressFrame(frame: Uint8Array, size: number): Buffer {
   }
 }
 
-/** The data was encrypted with the right key, so a worker of another version must have packed it. */
+/**
+ * Creates the error for a staged chunk in an unknown format. The chunk was encrypted with the right key, so a worker of
+ * another version must have packed it.
+ */
 function unknownFormatError(cause?: unknown): SnapshotOperationError {
   return new SnapshotOperationError(
     'staging.does-not-open',

@@ -1,7 +1,7 @@
 import { type OpenOptions, type Storage } from './storage.ts';
 
 export interface StorageBackend {
-  /** The scheme of its addresses, without the colon. */
+  /** The scheme of the backend's addresses, without the colon. */
   readonly scheme: string;
   readonly example: string;
   /** Whether the host of an address is a bucket or container, whose server is given by parameters. */
@@ -12,7 +12,7 @@ export interface StorageBackend {
   readonly signInCommands: readonly string[];
   /** Continues the sentence "To protect the backups, use". */
   readonly immutabilityAdvice: string;
-  /** Imports the backend, so that programs load only the libraries of those that they use. */
+  /** Imports the backend, so that programs load only the libraries of the backends that they use. */
   open(url: string, options: OpenOptions): Promise<Storage>;
 }
 

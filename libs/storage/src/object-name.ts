@@ -1,9 +1,12 @@
 import { StorageError } from './storage-error.ts';
 
-/** Well below the limit of every backend (S3: 1,024 bytes including the prefix; file systems: 4,096). */
+/**
+ * The maximum length of an object name in bytes. It is well below the limit of every backend (S3: 1,024 bytes including
+ * the prefix; file systems: 4,096).
+ */
 const maxNameLength = 512;
 
-/** Encrypted file systems allow less than the usual 255 bytes (eCryptfs: 143). */
+/** The maximum length of a name segment in bytes. Encrypted file systems allow less than the usual 255 bytes (eCryptfs: 143). */
 const maxSegmentLength = 128;
 
 /**

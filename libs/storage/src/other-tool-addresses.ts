@@ -2,7 +2,7 @@
 export interface ForeignAddress {
   /** Completes the sentence "The address …". Never quotes the address, which may contain a password. */
   readonly problem: string;
-  /** The same place in our notation. Undefined when it cannot be derived, or might reveal a secret. */
+  /** The equivalent address in etcd-kloset's notation. Undefined when it cannot be derived, or might reveal a secret. */
   readonly equivalent?: string | undefined;
   readonly advice: string;
 }

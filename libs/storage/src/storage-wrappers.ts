@@ -223,21 +223,21 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
 }
 
 export interface RetryPolicy {
-  /** The upper bound of the first pause. It doubles after each failure. Default: 200. */
+  /** The upper bound of the first pause, in milliseconds. It doubles after each failure. Default: 200. */
   readonly firstPauseMs?: number;
-  /** The maximum pause. Default: 30,000. */
+  /** The maximum pause between attempts, in milliseconds. Default: 30,000. */
   readonly longestPauseMs?: number;
-  /** The retry timeout: no attempt starts later than this after the first. Default: 300,000. */
+  /** The retry timeout in milliseconds: no attempt starts later than this after the first. Default: 300,000. */
   readonly giveUpAfterMs?: number;
   /** Aborts all requests and pauses, in addition to each request's own signal. */
   readonly signal?: AbortSignal;
   /** Called before each pause, for logging and for writers that reduce their rate. */
   readonly onRetry?: (failure: RetriedFailure) => void;
-  /** Between 0 and 1; for tests. Default: Math.random. */
+  /** Returns a random number between 0 and 1. Tests can replace it. Default: Math.random. */
   readonly random?: () => number;
-  /** Monotonic, in milliseconds; for tests. Default: performance.now. */
+  /** Returns a monotonic time in milliseconds. Tests can replace it. Default: performance.now. */
   readonly clock?: () => number;
-  /** For tests. Default: a timer. */
+  /** Waits between attempts. Tests can replace it. Default: a timer. */
   readonly sleep?: (ms: number, signal: AbortSignal | undefined) => Promise<void>;
 }
 

@@ -6,7 +6,7 @@ const DEFAULT_INTERVAL_MS = 100;
 export type Probe<Result> = () => Promise<Result | false | undefined> | Result | false | undefined;
 
 export interface PollOptions {
-  /** The pause between two probes. Default: 100. */
+  /** The pause between two probes, in milliseconds. Default: 100. */
   readonly intervalMs?: number;
   /** Ends the wait with the signal's reason. A running probe is not interrupted. */
   readonly signal?: AbortSignal | undefined;

@@ -109,7 +109,7 @@ function unauthenticatedError(message = NO_KEY): PlatformError {
 export function requireSameOrigin({ method, headers }: Request, publicUrl: string | undefined): void {
   if (method === 'GET' || method === 'HEAD') return;
   const { host, origin, 'sec-fetch-site': site } = headers;
-  // Clients other than browsers send neither header.
+  // Clients other than browsers send neither `Sec-Fetch-Site` nor `Origin`, so a request without either header is accepted.
   if (site === 'same-origin' || (site === undefined && origin === undefined)) return;
   if (site === undefined && origin !== undefined) {
     const originUrl = URL.parse(origin);

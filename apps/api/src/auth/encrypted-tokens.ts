@@ -3,7 +3,7 @@ import { EncryptJWT, jwtDecrypt, type JWTPayload } from 'jose';
 
 /** Encrypted and authenticated tokens for cookies. The browser can neither read nor change them. */
 export interface Tokens {
-  /** @param endsAt in milliseconds */
+  /** @param endsAt when the token expires, in milliseconds since 1970 */
   encrypt(content: JWTPayload, endsAt: number): Promise<string>;
   /** Decrypts a token. Undefined if it has expired or was not issued with the same key. */
   open(token: string): Promise<JWTPayload | undefined>;

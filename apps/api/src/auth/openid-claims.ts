@@ -40,7 +40,7 @@ export function listMatchingGroups(claims: Claims, { groups, groupsClaim }: Prov
   const [firstGroup, ...otherGroups] = groups
     .map(({ group }) => group)
     .filter((group) => claimedGroups.includes(group));
-  // The groups are kept in the session cookie, which has a size limit.
+  // The number of groups is capped, because they are kept in the session cookie, which has a size limit.
   if (firstGroup !== undefined) return [firstGroup, ...otherGroups.slice(0, MAX_OTHER_GROUPS)];
   if (claimedGroups.length > 0) {
     throw new ApiError(

@@ -41,7 +41,10 @@ export interface OpenId {
 interface SignedIn {
   readonly person: Person;
   readonly back: string;
-  /** Ends the provider's own session (RP-Initiated Logout). Present if that is configured and the provider offers it. */
+  /**
+   * The URL that ends the provider's own session (RP-Initiated Logout). Present if that is configured and the provider
+   * offers it.
+   */
   readonly signOutUrl: string | undefined;
 }
 

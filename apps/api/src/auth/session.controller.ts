@@ -117,7 +117,7 @@ export class SessionController {
     return buildCookieOptions(request, this.boot.config.api.publicUrl, origin);
   }
 
-  /** The redirect from the provider goes to the public URL and has no Origin header. */
+  /** Builds the cookie options for the public URL, because the provider's redirect goes to that URL and has no Origin header. */
   #buildPublicCookieOptions(request: Request): CookieOptions {
     return this.#buildCookieOptions(request, parseOrigin(this.boot.config.api.publicUrl));
   }

@@ -72,7 +72,8 @@ export class SessionsService {
     const jti = randomUUID();
     const token = await this.#tokens.encrypt({ jti, holder }, endsAt);
     if (signOutUrl !== undefined && this.#redisMonitor.isAvailable()) {
-      // The URL holds the ID token, which can be too large for a cookie. Without Redis, signing out ends only our session.
+      // The sign-out URL is kept in Redis, because it holds the ID token, which can be too large for a cookie. Without
+      // Redis, signing out ends only the API's session, not the provider's.
       const encryptedToken = await this.#signOutTokens.encrypt({ jti, signOutUrl }, endsAt);
       await this.#redis.client
         .set(names.signOut(this.#redis.prefix, jti), encryptedToken, 'PX', sessionLifetime)
@@ -120,7 +121,8 @@ export class SessionsService {
     if (holder.issuer !== openid?.issuer) return undefined;
     const holderGroups = [holder.group, ...(holder.otherGroups ?? [])];
     const groups = openid.groups.filter(({ group }) => holderGroups.includes(group));
-    // Without its first group, the session could see other clusters than the person signed in for.
+    // The session is rejected if its first group is no longer configured, because it could then see different clusters
+    // than at sign-in.
     return groups.some(({ group }) => group === holder.group)
       ? combineGroupPermissions(holder.name, groups)
       : undefined;

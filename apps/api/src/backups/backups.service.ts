@@ -155,7 +155,7 @@ async function cancelBackup(
     });
   }
   await requestCancel(redis, backup);
-  // A delayed job notices the cancellation only when it runs.
+  // Promote the job, because a delayed job notices the cancellation only when it runs.
   await promoteJob(job);
   // No worker holds the backup while its chunks are processed. The first chunk job that notices the
   // cancellation fails, which fails the backup.

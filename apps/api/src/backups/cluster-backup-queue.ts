@@ -136,7 +136,7 @@ export class ClusterBackupQueue {
     return lastBackupId === undefined ? [] : this.#listUnfinishedUpTo(lastBackupId);
   }
 
-  /** Oldest first, without cancelled backups. */
+  /** Lists the unfinished backups up to `last`, oldest first. Cancelled backups are omitted. */
   async #listUnfinishedUpTo(last: string): Promise<QueuedJob[]> {
     const jobs: QueuedJob[] = [];
     const visitedIds = new Set<string>();
@@ -149,7 +149,7 @@ export class ClusterBackupQueue {
       if (jobAndState === undefined) break;
       if (!(await isCancelled(this.#redis, id))) {
         if (!isFinished(jobAndState.state)) jobs.unshift(jobAndState.job);
-        // A backup starts only after all earlier ones have ended.
+        // Stop at a backup that has started, because a backup starts only after all earlier ones have ended.
         if (wasStarted(jobAndState.job)) break;
       }
       id = jobAndState.job.data.after;
@@ -248,7 +248,10 @@ function tooManyBackupsError({ cluster }: RequestJob): ApiError {
   );
 }
 
-/** BullMQ sets `processedOn` in the same step in which a worker receives the job's data. */
+/**
+ * Updates a job unless a worker has taken it. BullMQ sets `processedOn` in the same step in which a worker receives the
+ * job's data.
+ */
 const UPDATE_UNLESS_TAKEN = redisScript(`
 if redis.call('EXISTS', KEYS[1]) == 0 or redis.call('HEXISTS', KEYS[1], 'processedOn') == 1 then return 0 end
 redis.call('HSET', KEYS[1], 'data', ARGV[1])

@@ -38,7 +38,8 @@ export function finalizeBackups(
 ): Background {
   const { log, redis } = context;
   const listeners = [...queues.backups.values()].map((queue) => {
-    // By default BullMQ starts at the time of each connection, so a reconnect would miss events.
+    // Set the start position explicitly. By default BullMQ starts at the time of each connection, so a reconnect would
+    // miss events.
     const lastEventId = `${Date.now() - OVERLAP_MS}-0`;
     return listenForFinishedJobs(redis, queue, log, { lastEventId }, (backup, state) => {
       finalizeById(queue, backup, context).catch((error: unknown) => {

@@ -105,7 +105,7 @@ async function* iterateUnfinishedJobs(
       }),
     ),
   );
-  // A job that changed its state between the queries appears twice.
+  // Deduplicate the jobs, because a job that changed its state between the queries appears twice.
   const jobsById = new Map(jobLists.flat().map((each) => [each.id, each]));
   yield [...jobsById.values()].sort(compareNewestFirst).filter((each) => isAfterCursor(each, after));
 }

@@ -131,7 +131,7 @@ export async function findJob(redis: RedisHandle, { backups }: Queues, id: strin
   const state = await readRequestState(redis, id);
   const acceptedState = state?.state === 'accepted' ? state : undefined;
   const acceptingQueue = acceptedState === undefined ? undefined : backups.get(acceptedState.store);
-  // Request states expire before jobs do, so without one every queue is searched.
+  // Every queue is searched if the request's state is missing, because request states expire before jobs do.
   for (const queue of acceptingQueue === undefined ? backups.values() : [acceptingQueue]) {
     const job = await queue.getJob(acceptedState?.backup ?? id);
     if (job !== undefined) return { job, queue };

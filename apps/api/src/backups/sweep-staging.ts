@@ -19,7 +19,7 @@ export function sweepStagingPeriodically(
     for (const [backup, bytes] of Object.entries((await staging.usage()).byBackup)) {
       signal.throwIfAborted();
       const store = await readAttemptStore(redis, backup);
-      // During a rollout, other replicas may know stores that this one does not. They sweep those backups.
+      // Skip backups of unknown stores. During a rollout, other replicas may know those stores, and they sweep their backups.
       if (store !== null && !queues.backups.has(store)) continue;
       if (await isUnfinishedInAnyQueue(queues, backup)) continue;
       await staging.endBackup(backup);

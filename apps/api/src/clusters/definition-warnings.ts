@@ -15,7 +15,7 @@ export async function findDefinitionWarnings(
   secretsFolder: string,
 ): Promise<string[]> {
   const warnings = [findScheduleMissesRpoWarning(cluster)];
-  // Stored credentials were checked when they were saved.
+  // A stored password is not checked again, because stored credentials were checked when they were saved.
   const auth = cluster.auth?.passwordFile === undefined ? undefined : cluster.auth;
   try {
     await resolveConnection({ ...cluster, auth }, secretsFolder, { credentials: {} });

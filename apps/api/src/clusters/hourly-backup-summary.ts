@@ -26,7 +26,7 @@ export function summarizeRecentHours(
     if (index >= 0 && HOUR_STATES.indexOf(state) > HOUR_STATES.indexOf(hours[index]!)) hours[index] = state;
     return index >= 0;
   };
-  // The index has the verification result of only the newest snapshots.
+  // Older snapshots count as `stored`, because the index has the verification result of only the newest snapshots.
   snapshots?.ids.findLast(
     (id) => !recordStateIfInWindow(parseIdTime(id), snapshots.newest.get(id)?.proof ?? 'stored'),
   );

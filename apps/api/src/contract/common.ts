@@ -4,7 +4,7 @@ import * as z from 'zod';
 
 /** RFC 3339. */
 export const time = z.iso.datetime({ offset: true }).meta({
-  // The generated pattern is very long and adds nothing to the format.
+  // The generated pattern is removed, because it is very long and adds nothing to the format.
   override: ({ jsonSchema }) => delete jsonSchema.pattern,
   examples: ['2026-11-24T19:31:45.123Z'],
 });
@@ -143,7 +143,10 @@ export function booleanQuerySchema() {
 }
 
 export const MAX_PAGE_SIZE = 200;
-/** Higher than other lists, so that the console usually loads all clusters in one request. */
+/**
+ * The page size limit is higher for clusters than for other lists, so that the console usually loads all clusters in
+ * one request.
+ */
 export const MAX_CLUSTER_PAGE_SIZE = 1000;
 
 /** The pagination parameters of every list. */
@@ -208,7 +211,7 @@ export const ifMatch = etagText.optional().meta({
   description: 'Applies the change only if the version still equals this ETag.',
   examples: ['"3"'],
 });
-/** An enum, because generators of clients skip a route whose header is a `const`. */
+/** The `If-None-Match` header is declared as an enum, because client generators skip a route whose header is a `const`. */
 export const ifNoneMatch = z
   .enum(['*'])
   .optional()

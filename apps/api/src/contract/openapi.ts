@@ -8,7 +8,7 @@ import { cloudEventSchema } from './routes/events.ts';
 
 export type OpenApiDocument = ReturnType<typeof createDocument>;
 
-/** @param version of the service */
+/** @param version the version of the service */
 export function openApiDocument(version: string): OpenApiDocument {
   const paths: Record<string, Record<string, ZodOpenApiOperationObject>> = {};
   for (const route of ROUTES) {

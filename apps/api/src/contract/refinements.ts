@@ -33,7 +33,10 @@ interface Keywords {
 }
 
 const CONTROL = String.raw`\u0000-\u001f\u007f-\u009f`;
-/** What `trim` removes. `\s` differs between the regular expression engines of generated clients. */
+/**
+ * The whitespace characters that `trim` removes. They are listed explicitly, because `\s` differs between the regular
+ * expression engines of generated clients.
+ */
 const SPACE = String.raw` \u00a0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufeff`;
 
 export const REFINEMENTS: ReadonlyMap<z.core.$ZodType, Keywords> = new Map<z.core.$ZodType, Keywords>([

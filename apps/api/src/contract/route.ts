@@ -20,7 +20,7 @@ export interface AnswerShape {
  */
 export interface Route {
   readonly method: Method;
-  /** With `{parameters}`, as OpenAPI writes it. */
+  /** The route's path, with `{parameters}` in OpenAPI syntax. */
   readonly path: string;
   readonly tag: string;
   readonly summary: string;

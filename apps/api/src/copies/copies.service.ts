@@ -106,7 +106,7 @@ export class CopiesService {
         return state.state === 'waiting' && isForgotten ? { state: 'skipped' } : state;
       });
     } catch (error) {
-      // Snapshots are also listed while Redis is unavailable.
+      // Report the copy as waiting instead of failing, so that snapshots can still be listed while Redis is unavailable.
       if (isJobsError(error) && error.code === 'redis.unreachable') return { state: 'waiting' };
       throw error;
     }

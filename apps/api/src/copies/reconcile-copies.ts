@@ -148,7 +148,7 @@ async function queueMissingCopies(
   const isTargetScanned = target?.scannedAt !== undefined;
   const states = await mapConcurrently(copiesToMake, COPY_JOB_CONCURRENCY, async (snapshot) => {
     signal.throwIfAborted();
-    // An unscanned target may already have the snapshot.
+    // Queue the copy only if the target has been scanned, because an unscanned target may already have the snapshot.
     if (isTargetScanned)
       await addCopy(queue, toCopyJob(replication, snapshot), createSkipRequeueCheck(source, target));
     const state = await readCopyState(queue, target, snapshot);
@@ -194,7 +194,7 @@ function createSkipRequeueCheck(source: StoreState, target: StoreState): IsSettl
   };
 }
 
-/** The storage writer normally emits this event. This covers a writer that died first. */
+/** Emits the event for a failed copy, in case the storage writer, which normally emits it, died first. */
 async function emitCopyFailed(
   redis: RedisHandle,
   { from, to: store }: Replication,

@@ -15,7 +15,7 @@ export interface SourceSnapshot {
   readonly folder: string;
   readonly cluster: string;
   readonly snapshot: string;
-  /** When it was taken. */
+  /** When the snapshot was taken. */
   readonly time: Date;
 }
 

@@ -28,7 +28,7 @@ interface FeedOptions {
   /** The id of the last event that the reader saw. Later events are replayed first. */
   readonly after: string | undefined;
   readonly signal: AbortSignal;
-  /** Rejected events are not buffered. */
+  /** Selects the reader's events. Events that the filter rejects are not buffered. */
   readonly isWanted: EventFilter;
   /** Called when the feed ends because the reader is too far behind. The reader can reconnect and resume. */
   readonly onTooSlow: () => void;
@@ -77,7 +77,7 @@ export function openEventFeed(
         if (item.is === 'event') lastSeenId = item.streamed.id;
       }
       for await (const item of liveEvents.events()) {
-        // After Redis has lost its data, new ids can be lower than the old ones.
+        // Reset the position after a gap, because new ids can be lower than the old ones if Redis has lost its data.
         if (item.is === 'gap') lastSeenId = STREAM_START;
         if (item.is === 'gap' || compareStreamIds(item.streamed.id, lastSeenId) > 0) yield item;
       }

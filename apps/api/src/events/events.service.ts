@@ -75,7 +75,7 @@ function tooManyStreamsError(): ApiError {
 
 const ACCESS_CHECK_MS = 15_000;
 
-/** Aborted soon after the caller's session has ended, or its API key or its permissions have changed. */
+/** Returns a signal that is aborted soon after the caller's session has ended, or its API key or its permissions have changed. */
 export function watchForRevocation(
   caller: Principal,
   identifyAgain: () => Promise<{ readonly principal: Principal } | undefined>,
@@ -142,7 +142,7 @@ export function createEventFilter(
   };
 }
 
-/** Proxies close idle connections, usually after 30 seconds or more. */
+/** The heartbeat interval. Without heartbeats, proxies close an idle connection, usually after 30 seconds or more. */
 const HEARTBEAT_MS = 15_000;
 
 /**

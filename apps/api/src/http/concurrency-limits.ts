@@ -24,7 +24,7 @@ export function createRejectingLimiter(maxSlots: number): RejectingLimiter {
 export interface Slot {
   /** Aborted when another request waits for a slot. The holder should then release it early if it can. */
   readonly releaseRequest: AbortSignal;
-  /** May be called twice. */
+  /** Releases the slot. It is safe to call twice. */
   readonly free: () => void;
 }
 
@@ -38,7 +38,7 @@ export interface SlotPool {
   take(createFullError: () => ApiError, disconnection?: AbortSignal): Promise<Slot>;
 }
 
-/** Shorter than the time that clients and proxies wait for a response to start. */
+/** How long a request waits for a slot. This is shorter than the time that clients and proxies wait for a response to start. */
 const TIMEOUT_MS = 10_000;
 
 export function createSlotPool(maxSlots: number, timeoutMs = TIMEOUT_MS): SlotPool {

@@ -10,7 +10,8 @@ const HEADERS_MS = 15_000;
 /** The limit for receiving a whole request. Responses have no time limit. */
 const REQUEST_MS = 60_000;
 /**
- * Longer than the 60 seconds of most proxies, so that the proxy is the side that closes an idle connection.
+ * The keep-alive timeout is longer than the 60 seconds of most proxies, so that the proxy is the side that closes an
+ * idle connection.
  */
 const KEEP_ALIVE_MS = 65_000;
 

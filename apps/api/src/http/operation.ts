@@ -14,7 +14,7 @@ import { type Method, type Route } from '../contract/route.ts';
 
 /** State that belongs to one request. */
 interface RequestContext {
-  /** Appears in the log, in problem responses and in `X-Request-Id`. */
+  /** The request id, which appears in the log, in problem responses and in `X-Request-Id`. */
   readonly id: string;
   /** The authenticated caller. The guard sets it. */
   principal?: Principal;

@@ -45,7 +45,7 @@ export function sendProblem(
   }
   // The rest of the body is not read, so the connection cannot be reused.
   if (!request.complete) response.set('Connection', 'close');
-  // These headers describe the body that the handler meant to send.
+  // Remove the headers that describe the body that the handler meant to send.
   for (const name of ['Content-Length', 'Content-Disposition', 'ETag']) response.removeHeader(name);
   // Headers that the route has already set take precedence.
   for (const [name, value] of Object.entries(headers))
@@ -159,7 +159,7 @@ function unknownClusterError(): KlosetError {
   });
 }
 
-/** The service's own store key is limited to one cluster, so the advice for CLI users does not apply. */
+/** Replaces the error's advice for CLI users, which does not apply when the service's own store key is limited to one cluster. */
 function withWiderKeyAdvice({ code, message }: KlosetError): KlosetError {
   return new KlosetError(code, message, { advice: WIDER_KEY_NEEDED });
 }

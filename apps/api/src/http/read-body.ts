@@ -4,7 +4,7 @@ import { ApiError } from '../api-error.ts';
 
 export interface BodyLimits {
   readonly bytes: number;
-  /** From the end of the headers to the end of the body. */
+  /** The time limit in milliseconds, from the end of the headers to the end of the body. */
   readonly ms: number;
 }
 
@@ -84,7 +84,7 @@ function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    // The parser's message would echo part of the body.
+    // The parser's message is not passed on, because it would echo part of the body.
     throw malformedBodyError('The body is not JSON.');
   }
 }

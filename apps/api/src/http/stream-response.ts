@@ -2,7 +2,10 @@ import { type Writable } from 'node:stream';
 
 /** A client that reads nothing for this long is disconnected. */
 const IDLE_TIMEOUT_MS = 60_000;
-/** Small enough that a slow connection reads one piece within the timeout. */
+/**
+ * The size of the pieces in which a response is sent. It is small enough that a slow connection reads one piece within
+ * the idle timeout.
+ */
 const PIECE_BYTES = 64 * 1024;
 
 /** A signal that is aborted when the response closes, for example because the client disconnected. */

@@ -16,7 +16,7 @@ export function createKeySearch(search: string): (key: string, prefixes: readonl
   };
 }
 
-/** `toLowerCase` would also change the bytes of other UTF-8 characters. */
+/** Lowercases only ASCII letters, because `toLowerCase` would also change the bytes of other UTF-8 characters. */
 function toLowerAscii(text: string): string {
   return text.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }

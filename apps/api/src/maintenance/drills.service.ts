@@ -30,7 +30,7 @@ export class DrillsService {
       this.boot.stores.can(store, 'decrypt');
     const openedStore = await this.boot.stores.open(store, showsOutput ? 'decrypt' : 'read');
     const cluster = clusterByName(openedStore.store, openedStore.ring, name);
-    // The job is read first. If it ends in between, the caller sees it as running and asks again.
+    // The job is read before the reports. If the job ends between the two reads, the caller sees it as running and asks again.
     const foundJob = await this.redisMonitor.runIfAvailable(() => jobWithState(queue, cluster.id));
     const reports = await listDrillReports(cluster, MAX_REPORTS);
     return {

@@ -92,7 +92,8 @@ export class RetentionService {
         revision,
         proof,
         keep,
-        // Without a policy, `last` is only the placeholder that keeps everything.
+        // Without a retention policy, the reason `last` is omitted, because it is only the placeholder rule that keeps
+        // everything.
         reasons: reasons.filter((reason) => retentionPlan !== undefined || reason !== 'last'),
       }))
       .sort((a, b) => (a.id < b.id ? 1 : -1));

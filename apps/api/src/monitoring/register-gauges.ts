@@ -67,7 +67,7 @@ export function registerStoreAndQueueGauges(
   const stopCallbacks = [
     metrics.clustersLeftOut.observe(() => {
       const knownClusters = new Set(clusterAccess.listLastKnown().map(({ name }) => name));
-      // A cluster that falls back to an older definition is still backed up.
+      // A cluster that falls back to an older definition is not counted, because it is still backed up.
       const unreadableClusterProblems = registry
         .problems()
         .filter(

@@ -35,7 +35,7 @@ const RELEASE_MS = 1000;
  */
 const HOURLY_OBJECTS = 100_000;
 /**
- * Listing this many objects takes at most ten requests, so such stores are measured after every new snapshot.
+ * A store with up to this many objects is measured after every new snapshot, because listing it takes at most ten requests.
  */
 const CHEAP_OBJECTS = 10_000;
 
@@ -133,7 +133,7 @@ export async function runScanRound(
       ? storeIndex.scan(name, signal)
       : storeIndex.scanDueClusters(name, maxFolders, signal)));
   await coordinator.publish(storeState, durationMs);
-  // Another replica may be able to reach the store.
+  // Release the lease after an error, because another replica may be able to reach the store.
   if (storeState.error !== undefined) await coordinator.release(name);
   await emitReachabilityOnChange(redis, storeState);
   await emitFoundSnapshots(context, storeState);
@@ -185,8 +185,8 @@ interface FoundSnapshotsContext {
 }
 
 /**
- * A snapshot is dated by its start, so a slow one can appear after newer ones. The delay is under a day,
- * because stores reject records that are later than that.
+ * The longest delay with which a snapshot can appear in a store. A snapshot is dated by its start, so a slow one can
+ * appear after newer ones. The delay is under a day, because stores reject records that are later than that.
  */
 const LATE_MS = 24 * 60 * 60_000;
 
@@ -211,7 +211,7 @@ export async function emitFoundSnapshots(
       seenIdsByCluster.get(cluster)?.split(' ') ?? [],
     );
     if (newSnapshots.length === 0) continue;
-    // The new snapshot may belong to a backup job that has not finished yet.
+    // Skip a cluster that has an unfinished backup job, because the new snapshot may belong to that job.
     if (!isFirstScan && (await isUnfinished(await findCurrentBackup(redis, queue, storeState.name, cluster))))
       continue;
     if (!isFirstScan) {

@@ -30,8 +30,8 @@ const PAGE_HTML = `<!doctype html>
 `;
 
 /**
- * A separate file, because the content security policy forbids inline scripts. URLs are relative to support
- * proxies with a path prefix.
+ * The script that starts Swagger UI is served as a separate file, because the content security policy forbids inline
+ * scripts. URLs are relative to support proxies with a path prefix.
  */
 const START_JS = `SwaggerUIBundle({
   url: 'openapi.json',

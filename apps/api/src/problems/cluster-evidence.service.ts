@@ -38,7 +38,7 @@ import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/s
 import { type ClusterRecord, readClusterRecord, recordRegistration } from './cluster-records.ts';
 import { SnapshotSearches } from './snapshot-searches.ts';
 
-/** A store that hangs must not block a request or a round of the monitor. */
+/** The timeout for store operations, so that a store that hangs does not block a request or a round of the problem monitor. */
 export const STORE_TIMEOUT_MS = 5000;
 /** The grace period before a drill is overdue, because the drill worker tests only one cluster of a store at a time. */
 const DRILL_DELAY_MS = 6 * 3_600_000;
@@ -68,7 +68,7 @@ export class ClusterEvidenceService {
   readonly #acknowledged = new LRUCache<string, { tokens: readonly string[]; readAt: number }>({
     max: 10_000,
   });
-  /** Cached, because finding the longest interval of a schedule is slow (several milliseconds). */
+  /** Schedule warnings are cached, because finding the longest interval of a schedule is slow (several milliseconds). */
   readonly #scheduleWarnings = new LRUCache<string, { warning: string | undefined }>({ max: 10_000 });
   readonly #hostFiles = new SnapshotSearches(searchHostFiles);
   readonly #dataLosses = new SnapshotSearches(findDataLossBySnapshotId);
@@ -195,7 +195,7 @@ export class ClusterEvidenceService {
   async recordRegistration({ name, store }: Pick<RegisteredCluster, 'name' | 'store'>): Promise<void> {
     await waitForAllWithTimeout([this.storeIndex.scanCluster(store, name)], STORE_TIMEOUT_MS);
     const { newest: newestSnapshot } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
-    // A snapshot that is dated in the future would sort after all of the new cluster's own.
+    // A snapshot that is dated in the future is not recorded, because it would sort after all of the new cluster's snapshots.
     const isUsable = newestSnapshot !== undefined && Date.parse(newestSnapshot.time) <= Date.now();
     await recordRegistration(this.redis, name, isUsable ? newestSnapshot.id : undefined);
   }

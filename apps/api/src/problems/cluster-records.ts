@@ -5,7 +5,7 @@ import { type RegisteredCluster } from '@etcd-kloset/platform';
 export interface ClusterRecord {
   /** When the cluster was registered or first seen (RFC 3339). */
   readonly registeredAt: string;
-  /** When its continuous backup was enabled (RFC 3339). */
+  /** When the cluster's continuous backup was enabled (RFC 3339). */
   readonly continuousSince: string;
   /** The newest snapshot that the name had when the cluster was registered. */
   readonly inheritedSnapshot: string | undefined;

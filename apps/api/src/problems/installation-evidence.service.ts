@@ -29,7 +29,7 @@ import { readReports } from './reported-problems.ts';
 const MINUTE_MS = 60_000;
 const MAINTENANCE_LATE_MS = 3 * 24 * 60 * MINUTE_MS;
 const MAINTENANCE_WAIT_MS = 10 * MINUTE_MS;
-/** If the drill worker could not run a drill, it tries again after a day. */
+/** How far back to look for a drill that the drill worker could not run. The worker tries again after a day. */
 const DRILL_RETRY_MS = 25 * 60 * MINUTE_MS;
 /** Only a failed backup shows these errors, because the API's probe only reads and may use other credentials than the workers. */
 const REJECTED_WRITES: readonly string[] = ['storage.denied', 'storage.read-only', 'storage.bad-credentials'];
@@ -97,7 +97,7 @@ export class InstallationEvidenceService {
           ? []
           : [{ cluster, until: expiringLock.until }];
       }),
-      // A cluster that falls back to an older definition is still backed up.
+      // A cluster that falls back to an older definition is not reported as left out, because it is still backed up.
       leftOut: registry
         .problems()
         .flatMap(({ kind, store, cluster, message }) =>

@@ -24,7 +24,7 @@ export type RedisEvidence = Pick<ServiceEvidence, 'redisError' | 'wasRedisEmptie
 
 interface StoreLease {
   readonly replica?: string;
-  /** RFC 3339. */
+  /** When the lease expires (RFC 3339). */
   readonly until?: string;
 }
 
@@ -94,7 +94,7 @@ export class NotifierElection {
       await state.adoptFromRedis();
       await state.adoptFromStore();
     }
-    // Another replica has the lease in Redis, and must learn what this one has sent during the outage.
+    // Save the state, because another replica now has the lease in Redis and must learn what this replica sent during the outage.
     if (this.#isLeader && !isLeader && this.#outageSince !== undefined && state.current !== undefined)
       await state.save({ ...state.current, revision: Math.max(state.current.revision + 1, Date.now()) });
     await this.#releaseStoreLease();
@@ -119,7 +119,7 @@ export class NotifierElection {
     this.#isLeader = !this.#isHeldByOtherReplica(this.#storeLease);
   }
 
-  /** A lease outlasts a round in which a receiver and the stores do not answer. */
+  /** The duration of a lease. It is long enough for a round in which a notification receiver and the stores do not answer. */
   get #leaseMs(): number {
     return 40_000 + Math.max(0, ...this.#boot.config.webhooks.map(({ timeout }) => timeout));
   }

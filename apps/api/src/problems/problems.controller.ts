@@ -47,7 +47,7 @@ export class ProblemsController {
     const problems = isLimited
       ? filterProblemsByCluster(list, (name) => names.has(name), false)
       : list.problems;
-    // An outage must not be on a later page than its hundreds of consequences.
+    // Within a severity, root causes sort first, so that an outage is not on a later page than its hundreds of consequences.
     const sortKey = ({ severity, causedBy, id }: Problem): string =>
       `${SEVERITIES.indexOf(severity)} ${Number(causedBy !== undefined)} ${id}`.slice(0, 600);
     const page = paginate(problems.toSorted(compareByKey(sortKey)), sortKey, query);
@@ -93,7 +93,8 @@ export class ProblemsController {
     const items = body.items.map((item) => ({
       ...item,
       subject: `${source}/${item.subject}`,
-      // A limited key must not make the cluster of another team unhealthy.
+      // Omit the cluster if the caller may not see it, so that an API key that is limited to some clusters cannot make
+      // another team's cluster unhealthy.
       cluster:
         caller.clusters === undefined || visibleClusters.has(item.cluster ?? '') ? item.cluster : undefined,
     }));

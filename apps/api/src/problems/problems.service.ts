@@ -29,7 +29,7 @@ export interface Assessment {
 }
 
 const SCANS_AT_ONCE = 8;
-/** Even a running worker needs a moment to notice a job. */
+/** A job may always wait at least this long for a worker, because even a running worker needs a moment to notice a job. */
 const MIN_WORKER_WAIT_MS = 5000;
 
 /** Keeps the list of open problems, which every route, metric and notification of the API reads. */

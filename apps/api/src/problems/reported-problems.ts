@@ -8,7 +8,10 @@ interface Report {
 }
 
 const HOUR_MS = 3_600_000;
-/** A component that stops reporting may have died in the middle of its work, so its last report stays for long. */
+/**
+ * How long a component's last report is kept. The period is long, because a component that stops reporting may have
+ * died in the middle of its work.
+ */
 const REPORT_MS = 7 * 24 * HOUR_MS;
 /**
  * Limits the stored reports, because any client of the request queue can create one by requesting a backup of a

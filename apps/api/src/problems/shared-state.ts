@@ -21,9 +21,9 @@ export class SharedState implements NotifierStateStore {
   #pendingWrite: Promise<void> | undefined;
   /** While this is false, saving does not wait for Redis. */
   isRedisAvailable = false;
-  /** Whether this or an earlier process is known to have kept a copy in Redis. */
+  /** Whether this or an earlier process is known to have kept a copy of the notifier's state in Redis. */
   wasShared = false;
-  /** Whether Redis had a copy when it was last read, or has been given one since. */
+  /** Whether Redis had a copy of the notifier's state when it was last read, or has been given one since. */
   isInRedis = false;
 
   constructor(boot: NotifierBoot) {
@@ -72,7 +72,7 @@ export class SharedState implements NotifierStateStore {
     this.wasShared = true;
   }
 
-  /** Does nothing if the store has no copy or does not answer. */
+  /** Adopts the store's copy of the notifier's state if it is newer. Does nothing if the store has no copy or does not answer. */
   async adoptFromStore(): Promise<void> {
     const pendingRead = openNotifierStateFolder(this.#boot)
       .then((folder) => folder && readMonitoringRecord(folder, 'notified'))
@@ -126,7 +126,8 @@ export async function openNotifierStateFolder({
   const [name] = stores.names;
   if (name === undefined || config.webhooks.length === 0) return undefined;
   const { store, ring } = await stores.open(name, 'read');
-  // Several installations can share a store. No cluster has such a name, because it contains a control character.
+  // The folder's name derives from the event source, because several installations can share a store. The name cannot
+  // collide with a cluster's, because it contains a control character.
   return clusterById(store, ring, ring.clusterOnly?.id ?? ring.clusterIdOf(`\n${config.events.source}`));
 }
 

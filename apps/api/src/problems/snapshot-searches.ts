@@ -3,7 +3,7 @@ import { type Cluster } from '@etcd-kloset/kloset';
 import { withTimeoutOr } from '@etcd-kloset/timing';
 import { LRUCache } from 'lru-cache';
 
-/** A longer search continues in the background, and a later request gets its result. */
+/** How long a request waits for a search. A longer search continues in the background, and a later request gets its result. */
 const WAIT_MS = 1000;
 
 type Search<Result> = (cluster: Cluster, latest: string, previous: Result | undefined) => Promise<Result>;

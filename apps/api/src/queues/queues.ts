@@ -35,9 +35,9 @@ export class Queues implements OnApplicationShutdown {
   readonly requests: JobQueue<typeof REQUESTS_QUEUE>;
   readonly thaws: JobQueue<typeof THAWS_QUEUE>;
   readonly webhooks: WebhookQueues;
-  /** By the name of the store. */
+  /** The backup queues, by store name. */
   readonly backups: ReadonlyMap<string, BackupsQueue>;
-  /** By the name of the store that gets the copies. */
+  /** The copy queues, by the name of the store that gets the copies. */
   readonly copies: ReadonlyMap<string, CopyJobQueue>;
   /** The maintenance and drill queues, by store name. */
   readonly keeping: ReadonlyMap<string, JobQueue<MaintenanceQueue>>;

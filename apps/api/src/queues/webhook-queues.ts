@@ -19,7 +19,7 @@ export interface WebhookQueues {
   readonly shared: WebhookJobQueue;
   /** The queues of the configured webhooks, and the shared queue. */
   readonly configured: readonly WebhookJobQueue[];
-  /** Also includes webhooks that only other replicas know, or that were removed recently. */
+  /** Returns all webhook queues, including those of webhooks that only other replicas know or that were removed recently. */
   all(): Promise<WebhookJobQueue[]>;
   close(): Promise<void>;
 }

@@ -15,7 +15,10 @@ export class RedisMonitor implements OnApplicationShutdown {
   readonly #client: RedisHandle['client'];
   readonly #timer: NodeJS.Timeout;
   readonly #onReady = (): void => void this.#ping();
-  /** Counts intervals instead of elapsed time, so that a pause of this process is not blamed on Redis. */
+  /**
+   * How long Redis has left pings unanswered. It counts intervals instead of elapsed time, so that a pause of this
+   * process is not blamed on Redis.
+   */
   #unanswered = 0;
   #wasReady = false;
   #isPinging = false;

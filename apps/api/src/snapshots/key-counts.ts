@@ -13,7 +13,7 @@ export interface KeyCountCache {
   of(snapshot: string, work: (count: Count) => Promise<KeyCounts>): Promise<KeyCounts>;
 }
 
-/** Each entry has at most about 4,000 prefixes. */
+/** The number of snapshots whose key counts are cached. Each cache entry has at most about 4,000 prefixes. */
 const MAX_CACHED_SNAPSHOTS = 20;
 
 export function createKeyCountCache(): KeyCountCache {

@@ -9,11 +9,11 @@ const MAX_EXPORTS = 2;
 /** Limits the memory, threads and disk space that reading snapshots can take in this replica. */
 @Injectable()
 export class ReadLimitsService {
-  /** For downloads and key counts, which each need memory and threads. */
+  /** The concurrency limit for downloads and key counts, which each need memory and threads. */
   readonly downloads = createSlotPool(MAX_DOWNLOADS);
-  /** For opening a snapshot or reading one value, which needs memory for a chunk or two. */
+  /** The concurrency limit for opening a snapshot or reading one value, which needs memory for a chunk or two. */
   readonly lookups = createSlotPool(MAX_LOOKUPS);
-  /** For exports and diffs, which read many values and may have a slow client. */
+  /** The concurrency limit for exports and diffs, which read many values and may have a slow client. */
   readonly exports = createSlotPool(MAX_EXPORTS);
   /** Disk space for responses to slow clients, used when other requests are waiting. */
   readonly spool: DiskBudget;

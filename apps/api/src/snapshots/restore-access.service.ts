@@ -39,7 +39,10 @@ export class RestoreAccessService {
   }
 }
 
-/** For services that look a snapshot up again after {@link RestoreAccessService.find} has granted access to it. */
+/**
+ * Returns the caller without its cluster limit. This is for services that look a snapshot up again after {@link
+ * RestoreAccessService.find} has granted access to it.
+ */
 export function withoutClusterLimit(caller: Principal): Principal {
   return { ...caller, clusters: undefined };
 }

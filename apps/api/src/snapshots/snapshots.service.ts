@@ -138,7 +138,8 @@ function createRecordFilter({ proof, label }: Query): (view: SnapshotView) => bo
 const MAX_RECORD_READS_PER_PAGE = 500;
 const READ_AT_ONCE = 50;
 /**
- * Shorter than the store's retry timeout, because a client would rather get an error and repeat the request.
+ * The timeout for reading a snapshot's record. It is shorter than the store's retry timeout, because a client would
+ * rather get an error and repeat the request.
  */
 const TIMEOUT_MS = 10_000;
 

@@ -29,7 +29,10 @@ export interface StoreMeasures {
   readonly configurations: string;
   /** The checked snapshots that need an object that is missing or has the wrong size. */
   readonly incomplete: readonly SnapshotLocation[];
-  /** By folder, for the clusters that have object locks, a change log, or forgotten or incomplete snapshots. */
+  /**
+   * The catalog's findings by folder, for the clusters that have object locks, a change log, or forgotten or incomplete
+   * snapshots.
+   */
   readonly findings: Readonly<Record<string, CatalogFindings>>;
 }
 

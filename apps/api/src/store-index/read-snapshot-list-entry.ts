@@ -72,7 +72,10 @@ export async function readSnapshotView(
   }
 }
 
-/** Without a limit, the holder of one cluster's key could exhaust the API's memory with huge records. */
+/**
+ * The warning that replaces oversized labels and warnings in a list. Without a size limit, the holder of one cluster's
+ * key could exhaust the API's memory with huge records.
+ */
 const TOO_LONG = 'The labels and warnings are too long for a list. Get the snapshot by its id to see them.';
 
 function fitsSizeLimit(value: unknown): boolean {

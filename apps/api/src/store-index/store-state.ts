@@ -21,7 +21,7 @@ export interface FolderScan {
   readonly arrived: ReadonlyMap<string, Date>;
   /** The last verified snapshot that was seen, even if it is no longer among the newest. */
   readonly lastVerified: SnapshotView | undefined;
-  /** When this scan began, by `performance.now()`. `listedAt` is the same for the last complete listing. */
+  /** When this scan began, by `performance.now()`. `listedAt` is when the last complete listing began. */
   readonly scanStartedAt: number;
   readonly listedAt: number;
 }
@@ -35,7 +35,7 @@ export interface ClusterSnapshots extends FolderScan {
 /** A summary of all snapshots up to the id `last`. */
 export interface OlderSnapshots {
   readonly last: string;
-  /** The total size of their snapshot streams, in bytes. */
+  /** The total size of the streams of the summarized snapshots, in bytes. */
   readonly streamed: number;
   readonly unreadable: readonly string[];
   readonly newestProven?: SnapshotView | undefined;

@@ -91,7 +91,7 @@ async function extendSummary(
 }
 
 function parseCachedSummary(text: string | null): CachedSummary {
-  // Another version may have written a different format.
+  // The cached summary is validated, because another version may have written a different format.
   return (text === null ? undefined : cachedSummarySchema.safeParse(JSON.parse(text)).data) ?? EMPTY_SUMMARY;
 }
 

@@ -48,7 +48,7 @@ export class StoresService {
   async #describeStore(caller: Principal, state: StoreState): Promise<StoreView> {
     const view = this.#describeFromIndex(caller, state);
     if (view.state !== 'reachable') return view;
-    // Stores are also listed while Redis is unavailable.
+    // A Redis outage is tolerated here, so that stores can still be listed while Redis is unavailable.
     const fullStoreRecord = await this.redisMonitor
       .runIfAvailable(() => new FullStores(this.redis).get(state.name))
       .catch(() => undefined);
@@ -82,7 +82,7 @@ export class StoresService {
       ownerKey: hasOwnerKey(this.boot, name),
       retention: retention && describeRetentionRules(retention),
       retentionFor: retentionFor
-        // A policy that contradicts the caller's label limit is for another team's clusters.
+        // Omit policies that contradict the caller's label limit, because they apply to another team's clusters.
         .filter(({ labels }) =>
           Object.entries(labels).every(([key, value]) => (principal.clusters?.[key] ?? value) === value),
         )

@@ -117,7 +117,10 @@ async function emitThawFailed(
   }
 }
 
-/** Longer than any retrieval takes. The limit prevents an old job from being replayed forever. */
+/**
+ * The maximum age of a signed job, which is longer than any retrieval takes. The limit prevents an old job from being
+ * replayed forever.
+ */
 const MAX_SIGNED_JOB_AGE_MS = 7 * 24 * 3600 * 1000;
 
 type ThawRequest = Pick<ThawJob, 'store' | 'folder' | 'snapshot' | 'tier' | 'days' | 'requestedAt'>;

@@ -112,7 +112,7 @@ async function readThawJobView(
   if (foundJob === undefined) return undefined;
   const { job, state } = foundJob;
   const { tier, days, requestedAt, requestedBy } = job.data;
-  // BullMQ keeps the error of an earlier attempt even after a later one succeeds.
+  // Only a failed job's error is shown, because BullMQ keeps the error of an earlier attempt even after a later one succeeds.
   const error = state === 'failed' ? parseJobFailure(job) : undefined;
   return {
     state: toThawState(state),

@@ -36,7 +36,7 @@ export class RestorePlanService {
         throw (await this.#rewriteDataLossAdvice(error, request)) ?? error;
       });
     const { base } = point;
-    // A time may resolve to an older snapshot, which can have other labels.
+    // Check access to the base snapshot too, because a time may resolve to an older snapshot with different labels.
     const foundSnapshot = await this.access.find(caller, base.summary.id, { cluster, store });
     // This fails if the API has no owner key.
     await this.boot.stores.open(store, 'decrypt');

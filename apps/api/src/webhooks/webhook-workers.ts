@@ -52,7 +52,7 @@ type Processor = JobProcessor<Name, unknown>;
 interface OpenWorker {
   readonly worker: Worker;
   readonly unwatch: () => void;
-  /** When its queue last had work. */
+  /** When the worker's queue last had work. */
   busyAt: number;
 }
 

@@ -118,7 +118,7 @@ function readRedactedUrl(webhook: WebhookConfig): string | undefined {
   try {
     return redactWebhookUrl(readWebhookSecrets(webhook).url);
   } catch (error) {
-    // A test, or the next delivery, reports which file is missing.
+    // The error is ignored here, because a webhook test or the next delivery reports which file is missing.
     if (isKlosetError(error)) return undefined;
     throw error;
   }

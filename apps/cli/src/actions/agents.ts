@@ -28,6 +28,7 @@ async function serveOperations(
     describeFailure: errorDocument,
     signal,
   });
-  // A half-open connection would keep standard input, and with it this process and its lock, alive.
+  // Exit explicitly, because a half-open connection would keep standard input open, which would keep this process
+  // running and its lock held.
   process.exit(0);
 }

@@ -47,7 +47,10 @@ export const backup: Action<typeof backupOptions> = async (invocation) => {
   return gaps.length > 0 ? 3 : exitCode;
 };
 
-/** k3s uses SQLite by default. On such a host, that fact helps more than the error of the connection to etcd. */
+/**
+ * Returns an error if this is a k3s or RKE2 host that uses SQLite, which is the k3s default. That error is more helpful
+ * than the etcd connection error.
+ */
 async function findSqliteDatastoreError(
   error: unknown,
   { attachPreset, attachRoot = '/' }: Invocation<typeof backupOptions>['options'],

@@ -20,7 +20,7 @@ export async function verifyChangeLogs(
   if (ring === undefined || options.readData !== true) return results;
   const clustersWithChangeLog = await listClustersWithChangeLog({ storage });
   if (clustersWithChangeLog === undefined || clustersWithChangeLog.size === 0) return results;
-  // The check itself reports objects that cannot be read.
+  // Unreadable objects are ignored here, because the check itself reports them.
   const clusters = await ignoreObjectError(
     listClusters({ storage, id: ring.store, created: '' }, ring),
     signal,

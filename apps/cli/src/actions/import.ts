@@ -31,7 +31,7 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
     );
   }
   const file = input === undefined ? argument : 'standard input';
-  // The import itself reports a file that cannot be read.
+  // A file that cannot be read is ignored here, because the import itself reports it.
   const stats = await stat(argument).catch(() => undefined);
   requirePresetForAttachRoot(options);
   if (input === undefined && stats?.isDirectory() === true) return importFromFolder(file, invocation);

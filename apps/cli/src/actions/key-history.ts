@@ -304,8 +304,7 @@ function buildKeyRestoreCommand(
   isObject: boolean,
 ): string {
   const [, name] = /^(?:namespaces?|ns)\/(.+)$/.exec(keyOrObjectName) ?? [];
-  // For a namespace, `export` finds the revision itself, because the namespace's objects are deleted before
-  // it is.
+  // For a namespace, `export` finds the revision itself, because the namespace's objects are deleted before the namespace itself.
   return shellCommand(
     name === undefined
       ? [

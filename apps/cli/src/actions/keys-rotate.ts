@@ -140,9 +140,9 @@ interface RemainingOwners {
 /**
  * Determines the owners that get a key file for the new epoch when others are revoked.
  *
- * Creating a key file needs the owner's recipient or passphrase, and the store contains neither. The caller's
- * own is known from the key that opened the store. Every other owner must be either given again or revoked
- * explicitly, so that no owner loses access by accident, and at least one owner must remain.
+ * Creating a key file needs the owner's recipient or passphrase, and the store contains neither. The caller's own
+ * recipient or passphrase is known from the key that opened the store. Every other owner must be either given again or
+ * revoked explicitly, so that no owner loses access by accident, and at least one owner must remain.
  *
  * @throws CliError `keys.left-behind`, `keys.last`, `keys.not-found`, `keys.ambiguous`
  */

@@ -101,7 +101,7 @@ async function withOwnerStore<Result>(
       });
     });
   } catch (error) {
-    // The usual advice is to create a store, which cannot help someone who is looking for backups.
+    // Replace the error's usual advice to create a store, which cannot help a user who is looking for backups.
     const isNoStore =
       error instanceof KlosetStoreError &&
       error.code === 'store.not-a-store' &&

@@ -117,7 +117,7 @@ async function repairUntilDone(
       report.note(formatStep(step));
     });
     completedSteps.push(...result.done);
-    // Another round would fail in the same way.
+    // Stop if a step failed, because another round would fail in the same way.
     if (result.failed.length > 0)
       return { done: completedSteps, failed: [...result.failed], planned: [], left };
   }

@@ -31,7 +31,7 @@ function parseTask(json: string): RestoreTask {
     const task = JSON.parse(json) as RestoreTask;
     if (TASKS.includes(task.task)) return task;
   } catch {
-    // Reported below.
+    // Invalid JSON is reported by the UsageError below.
   }
   throw new UsageError(
     'The argument is not a task that this version knows.',

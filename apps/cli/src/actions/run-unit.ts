@@ -54,7 +54,7 @@ async function backUpIfDue(invocation: UnitInvocation, settings: HostSettings): 
     ],
     stores: [],
   };
-  // The status unit reports an unreachable store.
+  // An unreachable store is not reported here, because the status unit reports it.
   if (lastFailure.code !== 'storage.unreachable')
     await reportUnitOutcome(invocation, settings, outcome.exitCode === 0 ? undefined : evidence);
   return outcome.exitCode === 0 ? 0 : 1;

@@ -77,7 +77,7 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
       suggestion: isUnknownCluster ? await buildUnknownClusterAdvice(store, ring, cluster) : undefined,
     };
   }).catch(async (error: unknown) => {
-    // Otherwise the metrics of the last successful run would hide the failure.
+    // Write the metrics after a failure too. Otherwise the metrics of the last successful run would hide the failure.
     if (isKlosetError(error) && !(error instanceof UsageError) && !invocation.signal.aborted) {
       const url = redactUrl(options.store);
       const result = { clusters: [], list: listProblemsOfUnavailableStore(url, error, policy) };

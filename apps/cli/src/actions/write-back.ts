@@ -57,11 +57,11 @@ type WriteBackInvocation = Invocation<typeof writeBackOptions>;
  * of the source snapshot.
  */
 const SOURCE_LABEL = 'before-write-back-of';
-/** The revision to which the keys were being restored. */
+/** The backup label that holds the revision to which the keys were being restored. */
 const REVISION_LABEL = 'before-write-back-to';
-/** A digest of the selected keys. */
+/** The backup label that holds a digest of the selected keys. */
 const KEYS_LABEL = 'before-write-back-keys';
-/** The cluster's revision when the write-back was planned. */
+/** The backup label that holds the cluster's revision when the write-back was planned. */
 const PLANNED_AT_REVISION_LABEL = 'before-write-back-at';
 
 /** Some keys were skipped, because another client changed them in the meantime. */

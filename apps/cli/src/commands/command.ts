@@ -50,7 +50,7 @@ export type Action<O extends Options> = (invocation: Invocation<O>) => Promise<E
  * the command runs, so that the program starts quickly.
  */
 export interface CommandDefinition<O extends Options = Options> {
-  /** `backup`, or `keys add`. */
+  /** The command's full name, such as `backup` or `keys add`. */
   readonly name: string;
   readonly about: string;
   /** Further paragraphs for the command's own help, separated by empty lines. */

@@ -12,7 +12,7 @@ export interface CompletedFlag {
 
 /** A command as the completion scripts need it. A group has only subcommands. */
 export interface CompletedCommand {
-  /** `keys add` as `['keys', 'add']`. */
+  /** The words of the command's name, such as `['keys', 'add']` for `keys add`. */
   readonly path: readonly string[];
   readonly about: string;
   readonly flags: readonly CompletedFlag[];

@@ -3,7 +3,7 @@ import { errorDocument } from '../output/failure.ts';
 /** The result for one snapshot. `missing` means that it would be copied without `--dry-run`. */
 export interface SnapshotOutcome {
   readonly snapshot: string;
-  /** The cluster's folder. Its name is known only with a key. */
+  /** The cluster's folder. The cluster's name is known only with a key. */
   readonly cluster: string;
   readonly clusterName: string | undefined;
   readonly state: 'copied' | 'present' | 'missing' | 'failed';

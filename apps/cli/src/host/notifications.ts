@@ -128,7 +128,7 @@ async function openSharedNotifierState(
       } catch (error) {
         if (!isKlosetError(error)) throw error;
         invocation.report.warn(`other hosts may repeat a notification: ${error.message}`);
-        // Further attempts would only delay the notifications of this round.
+        // Stop writing the state to the store, because further attempts would only delay the notifications of this round.
         storedRevision = Infinity;
       }
     },

@@ -21,7 +21,7 @@ import { readEtcdClusterId, type UnitInvocation, withClusterInStore } from './un
 const FOLLOWER_STARTUP_MS = 90_000;
 const STANDBY_POLL_MS = 10_000;
 const ACTIVE_POLL_MS = 60_000;
-/** Even an idle follower stores several segments in this time. */
+/** How long a change-log segment counts as recent. Even an idle follower stores several segments in this time. */
 const RECENT_SEGMENT_WINDOW_MS = 15 * 60_000;
 
 export interface FollowerEvidence {

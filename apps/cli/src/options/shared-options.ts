@@ -120,7 +120,7 @@ export const etcdOptions = inGroup('etcd connection', {
   endpoints: withDefault(
     list('HOST:PORT', 'client URLs of the members, separated by commas', undefined, {
       commas: true,
-      // The last two are those of etcdctl v2.
+      // The last two variables in this list come from etcdctl v2.
       alsoEnv: ['ETCDCTL_ENDPOINTS', 'ETCDCTL_ENDPOINT', 'ETCDCTL_PEERS'],
     }),
     ['127.0.0.1:2379'],

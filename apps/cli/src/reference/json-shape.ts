@@ -16,7 +16,7 @@ interface JsonField {
   isOptional: boolean;
 }
 
-/** A longer list of strings, such as all error codes of a library, is shown as `string`. */
+/** A union of more string literals than this, such as all error codes of a library, is shown as `string`. */
 const MAX_LITERALS = 20;
 
 export function createEmptyShape(): JsonShape {

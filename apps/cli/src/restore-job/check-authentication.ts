@@ -32,8 +32,8 @@ export async function requireCompatibleRestoredAuth(
     await readLiveAuthState(connection),
   ];
   const error = 'error' in liveAuthState ? liveAuthState.error : undefined;
-  // A certificate error would recur after the restore, so it fails now. A rejected user does not, because the restored
-  // cluster may have different users.
+  // A certificate error fails the Job now, because it would recur after the restore. A rejected user does not fail the
+  // Job, because the restored cluster may have different users.
   if (error !== undefined && !isAuthOrPermissionError(error) && isConnectionSettingsError(error)) {
     throw new CliError('restore-job.no-access', error.message, {
       advice: `Give credentials that this etcd accepts ${WHERE_TO_SET_CREDENTIALS}`,
@@ -63,7 +63,7 @@ export async function requireCompatibleRestoredAuth(
   }
 }
 
-/** etcd lets only the role `root` read the hashes that verify the cluster. */
+/** Requires credentials with the role `root`, because etcd lets only that role read the hashes that verify the cluster. */
 async function requireCredentialsWithRootRole(
   { users }: AuthState,
   { auth, tls }: EtcdConnection,

@@ -42,7 +42,7 @@ function readChannels(file: string): HostChannel[] {
 function createHeartbeatChannel(url: string): HostChannel[] {
   if (!/^https?:\/\//.test(url))
     throw new UsageError('The heartbeat URL does not begin with https:// or http://.');
-  // The operator has typed the address, so it may be a private one.
+  // A private address is allowed, because the operator has typed it.
   return toHostChannels(
     buildConfigurationFromObject({
       webhooks: [{ name: HEARTBEAT, format: 'heartbeat', url, allowPrivate: true }],

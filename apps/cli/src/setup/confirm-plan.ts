@@ -26,7 +26,10 @@ export async function confirmPlan(session: Session, proposed: Plan): Promise<Pla
   return plan;
 }
 
-/** `--yes` does not give this consent, because it was typed before the risk was known. */
+/**
+ * Requires the operator's consent that the hosts may delete from the store. `--yes` does not give this consent, because
+ * it was typed before the risk was known.
+ */
 async function requireConsentToDelete({ options, report, ask }: Session, plan: Plan): Promise<Plan> {
   report.explain(describeRiskWithoutObjectLock(plan.protection, detectStorageKind(plan.address)!));
   const answer = options.yes === true ? undefined : await ask?.('Let the hosts delete backups? Type yes: ');

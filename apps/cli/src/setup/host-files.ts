@@ -17,7 +17,7 @@ import { type Plan, type PlannedHost } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';
 import { formatUnits } from './units.ts';
 
-/** The administrator may change these in backup.env. */
+/** The default environment variables, which the administrator may change in backup.env. */
 export const DEFAULT_VARIABLES = {
   ETCD_KLOSET_MAX_AGE: '2h',
   ETCD_KLOSET_MAX_LAG: '5m',

@@ -68,7 +68,7 @@ async function install(context: HostContext, { config, units }: HostFiles): Prom
   if (serviceName('follow') in units) await runSystemctl(context, ['try-restart', ...followers]);
 }
 
-/** A unit that starts meanwhile, or a power cut, finds either the old or the new content. */
+/** Replaces a file atomically, so that it has either the old or the new content if a unit starts meanwhile or the power fails. */
 async function replaceFileAtomically(file: string, text: string, mode: number): Promise<void> {
   const temporaryFile = path.join(path.dirname(file), `.${path.basename(file)}.new`);
   await writeFile(temporaryFile, text, { mode, flush: true });
@@ -91,7 +91,8 @@ async function remove(context: HostContext): Promise<void> {
   for (const name of listTasks('member').map(getStateFolderName))
     for (const parent of UNIT_DATA_FOLDERS) await removePath(parent, name);
   for (const name of Object.keys(await readConfigFiles(context))) await removePath(CONFIG_FOLDER, name);
-  // Other files there belong to further clusters or to the services, which still need the program.
+  // Keep the program if files remain in the configuration folder. They belong to other clusters or to the services,
+  // which still need the program.
   if ((await listHostFolder(files, CONFIG_FOLDER)).length > 0) return;
   if (await existsOnHost(files, CONFIG_FOLDER)) await rmdir(path.join(files.root, CONFIG_FOLDER));
   await removeProgram(context);

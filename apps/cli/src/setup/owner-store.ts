@@ -136,7 +136,8 @@ async function openOwnerKey(session: Session, store: Store): Promise<MasterBundl
 
 async function planNewOwners(session: Session): Promise<NewOwner[]> {
   const { options, report } = session;
-  // A second, empty store would hide that the backups are gone, or that the address is wrong.
+  // Do not create a store if an existing one is expected. A second, empty store would hide that the backups are gone,
+  // or that the address is wrong.
   if (options.store === undefined || options.storeId !== undefined || options.retentionOnly === true) {
     throw new CliError('setup.no-store', 'there is no store at this address', {
       advice:

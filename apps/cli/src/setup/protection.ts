@@ -3,7 +3,10 @@ import { plural } from '@etcd-kloset/errors';
 import { type LockReport, type LockTerms } from '@etcd-kloset/storage';
 import { STORAGE_BACKENDS, type StorageKind } from '@etcd-kloset/storage/backends';
 
-/** An administrator of the storage can lift a lock in governance mode, but not one in compliance mode. */
+/**
+ * The default lock uses compliance mode, because an administrator of the storage can lift a lock in governance mode,
+ * but not one in compliance mode.
+ */
 const DEFAULT_LOCK: LockTerms = { mode: 'compliance', days: 30 };
 
 export interface Protection {

@@ -18,7 +18,7 @@ import { type Plan } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';
 import { listTasks, serviceName, getUnitNameToEnable } from './units.ts';
 
-/** Long enough for a host to take over from one that is lost. */
+/** How long to wait for a follower. This is long enough for a standby host to take over from a lost host. */
 const FOLLOWER_TIMEOUT_MS = 300_000;
 const POLL_MS = 2000;
 
@@ -85,7 +85,8 @@ async function testBackup(session: Session, { hosts }: Plan, cluster: Cluster): 
   const { name, run, program } = hosts[0]!;
   const earlierBackup = await findNewestVerifiedSnapshot(cluster);
   await run.startUnit(serviceName('backup'));
-  // The unit skips a backup if this hour has one, but new keys and credentials must be tested.
+  // If the unit skipped the backup because this hour already has one, run a backup directly, because new keys and
+  // credentials must be tested.
   if ((await findNewestVerifiedSnapshot(cluster))?.id === earlierBackup?.id) {
     const { ok, stderr } = await run.runProgram({
       program: program.path,
@@ -191,7 +192,7 @@ function testContinuousBackup({ signal }: Session, plan: Plan, cluster: Cluster)
 }
 
 async function testMonitoring(plan: Plan, cluster: Cluster): Promise<Outcome> {
-  // Rounds of monitoring must not overlap.
+  // The hosts run one after the other, because rounds of monitoring must not overlap.
   for (const { run } of plan.hosts) await run.startUnit(serviceName('status'));
   const { problems } = (await readStatus(plan, cluster)).list;
   if (problems.length === 0) return { status: 'passed', detail: 'no problem is open' };

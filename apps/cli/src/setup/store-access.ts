@@ -93,7 +93,7 @@ export async function planStoreAccess(
     });
     if (credentials) {
       requireLongLivedCredentials(parseCredentialsFile(credentials.text)?.sessionToken === undefined);
-      // These variables would take precedence over the file.
+      // Remove the AWS key variables, because they would take precedence over the credentials file.
       const variables = Object.fromEntries(AWS_KEY_VARIABLES.map((name) => [name, undefined]));
       return { ...withCredentials(credentials.text), variables, origin: 'given' };
     }
@@ -210,7 +210,7 @@ async function probeWriteAndDeletePermission(
   };
   const unlockedAddress = withObjectLockParameter(folder, undefined);
   try {
-    // This object cannot be deleted, so every run uses the same name.
+    // The locked probe object cannot be deleted, so every run uses the same name.
     if (findParameter(folder, 'lock') !== undefined)
       await withProbeFolder(folder, credentials, (storage) => storage.put('locked', content));
     await withProbeFolder(unlockedAddress, credentials, (storage) => storage.put('unlocked', content));
@@ -231,7 +231,7 @@ async function probeWriteAndDeletePermission(
     // A bucket's default retention hides whether the credentials could delete.
     if (isStorageError(error) && error.code === 'storage.locked') return undefined;
     if (!isStorageError(error) || error.code !== 'storage.denied') throw error;
-    // This machine may not be allowed to delete either, and the object does no harm.
+    // A failed cleanup is ignored: this machine may not be allowed to delete either, and the probe object does no harm.
     await withProbeFolder(unlockedAddress, {}, (storage) => storage.delete('unlocked')).catch(
       () => undefined,
     );

@@ -4,7 +4,10 @@ import { BACKUP_UNIT } from './archive-files.ts';
 
 export const UNIT_FOLDER = '/etc/systemd/system';
 
-/** `recover` looks for the first two names, and an installation by hand uses them too. */
+/**
+ * The name of each task's systemd unit. `recover` looks for `etcd-backup` and `etcd-follow`, which are also the names
+ * in a manual installation.
+ */
 export const UNITS = {
   backup: 'etcd-backup',
   follow: 'etcd-follow',

@@ -36,7 +36,8 @@ export async function assignKeyRoles(
     for (const [role, filesOfRole] of filesByRole) {
       const option = optionByRole[role];
       if (option === undefined || !(option in values)) {
-        // A key from the environment, or one of several, may be meant for other commands.
+        // Ignore an unusable key if it comes from the environment or is one of several, because it may be meant for
+        // other commands.
         if (filesByRole.size > 1 || source !== 'command line') continue;
         if (anyRoleOption === 'keyFile') throw needsOwnerError(role);
         throw new UsageError(

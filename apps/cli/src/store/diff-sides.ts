@@ -121,7 +121,7 @@ async function parseSide(text: string): Promise<Side> {
   );
 }
 
-/** A name that looks like a snapshot reference is one. A file with such a name must be given as ./NAME. */
+/** A name that looks like a snapshot reference is treated as a snapshot. A file with such a name must be given as ./NAME. */
 async function detectSideKind(name: string): Promise<Side['is'] | undefined> {
   if (name === 'live') return 'live';
   if (REFERENCE.test(name)) return 'snapshot';

@@ -179,7 +179,7 @@ async function resolveAuth(
   }
   if (otherSources.length > 0)
     throw new UsageError('The password is given in more than one way.', 'Give it once.');
-  // A pipe or a terminal cannot be read a second time.
+  // The password can be read again only from a regular file, because a pipe or a terminal cannot be read a second time.
   const isPasswordInRegularFile =
     passwordSource.read === readFromFile &&
     statSync(passwordFile!, { throwIfNoEntry: false })?.isFile() === true;

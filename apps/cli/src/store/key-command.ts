@@ -28,7 +28,7 @@ export async function addKeysFromCommand(
 ): Promise<ResolvedOptions<Options>> {
   const { values, sourceOf } = resolved;
   const source = sourceOf('keyCommand');
-  // `recover --undo`, for example, needs neither a store nor a key.
+  // The key command is skipped if it is not needed. `recover --undo`, for example, needs neither a store nor a key.
   const isKeyCommandUnneeded =
     KEY_OPTIONS.some((name) => sourceOf(name) === 'command line') ||
     ('store' in values && values['store'] === undefined);
@@ -60,7 +60,8 @@ async function runKeyCommand(
   environment: Environment,
   signal: AbortSignal,
 ): Promise<string> {
-  // Standard input may be the data of `import -`. A program that asks for a password uses the terminal itself.
+  // The key command gets no standard input, because that may carry the data of `import -`. A program that asks for a
+  // password uses the terminal itself.
   const child = spawn('/bin/sh', ['-c', command], {
     env: environment,
     stdio: ['ignore', 'pipe', 'inherit'],

@@ -102,7 +102,7 @@ export function prefetchKeyFiles(
 ): KeyContext['keyFiles'] {
   if (chooseKey(given, sourceOf, keyPurpose) !== 'owner') return undefined;
   const keyFiles = readKeyFiles(storage, signal, onRecovered);
-  // If opening the store fails, nothing awaits this promise.
+  // Prevent an unhandled rejection: if opening the store fails, nothing awaits this promise.
   keyFiles.catch(() => undefined);
   return keyFiles;
 }

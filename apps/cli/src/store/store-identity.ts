@@ -11,7 +11,7 @@ const MAY_BE_FORGED = 'Unless this is another store of yours, its contents may b
 interface Expected {
   /** The value of `--store-id`. */
   readonly storeId: string | undefined;
-  /** The name of that option for this store. Default: `--store-id` */
+  /** The name of the option that gives this store's expected id. Default: `--store-id` */
   readonly storeIdOption?: string | undefined;
   /** The store ids written in the owner's identity files. */
   readonly named: readonly string[];

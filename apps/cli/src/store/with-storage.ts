@@ -38,7 +38,8 @@ export async function withStoragePromise<T>(
     signal,
     ...(retryTimeoutMs !== undefined && { giveUpAfterMs: retryTimeoutMs }),
     onRetry: ({ error, tries, pauseMs }) => {
-      // A single failure is normal, for example when a server closes an idle connection.
+      // The first failure is not reported, because a single failure is normal, for example when a server closes an idle
+      // connection.
       if (tries > 1) report.warn(`${error.message} Trying again in ${(pauseMs / 1000).toFixed(1)} s.`);
     },
   };

@@ -20,7 +20,10 @@ export function getDefinitionSource({ origin, labels }: Cluster): 'configuration
   return labels['etcd-kloset.io/declared-by'] === 'controller' ? 'kubernetes' : 'api';
 }
 
-/** Redis holds the schedules, so no backup starts at `nextRun` without it. */
+/**
+ * Whether the cluster's schedule is waiting for Redis. Redis holds the schedules, so no backup starts at `nextRun`
+ * while Redis is unavailable.
+ */
 export function isWaitingForRedis({ status }: Cluster): boolean {
   return status.health.problems.some(({ code }) => code.startsWith('redis.'));
 }

@@ -53,7 +53,10 @@ function isCurrentPage(currentRoute: string, href: string): boolean {
     : currentRoute.startsWith(href);
 }
 
-/** The URL fragment holds the route, so an ordinary `#main` link would leave the page. */
+/**
+ * Skips to the main content by script, because the URL fragment holds the route and an ordinary `#main` link would
+ * leave the page.
+ */
 function skipToMain(event: { preventDefault: () => void }): void {
   event.preventDefault();
   document.querySelector<HTMLElement>('#main')?.focus();

@@ -51,7 +51,7 @@ const PEM_FIELDS = [
   ['key', 'Client private key', '/etc/kubernetes/pki/etcd/healthcheck-client.key'],
 ] as const;
 
-/** A change to one of these makes the result of the connection test obsolete. */
+/** A change to one of these form fields makes the result of the connection test obsolete. */
 const CONNECTION_FIELDS = ['endpoints', 'ca', 'cert', 'key', 'serverName', 'user', 'password', 'removed'];
 
 export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
@@ -291,7 +291,8 @@ async function saveCluster(
     return bodyOf(api.PUT('/v1/clusters/{cluster}', { params: { path, header }, body: definition }));
   }
   const addedCluster = await bodyOf(api.POST('/v1/clusters', { body: definition }));
-  // The cluster exists even if this request fails. Its page then shows that it has no backup, and offers one.
+  // The cluster exists even if the request for its first backup fails. Its page then shows that it has no backup, and
+  // offers to start one.
   await api.POST('/v1/clusters/{cluster}/backups', { params: { path } }).catch(() => undefined);
   return addedCluster;
 }

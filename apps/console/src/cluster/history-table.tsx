@@ -123,7 +123,7 @@ interface HistoryRowProps {
   readonly entry: HistoryEntry;
   readonly isSelected: boolean;
   readonly onToggle: (snapshot: Snapshot) => void;
-  /** These two are undefined if the user lacks the operator role. */
+  /** `onPin` and `onRetry` are undefined if the user lacks the operator role. */
   readonly onPin: ((snapshot: Snapshot) => void) | undefined;
   readonly onRetry: ((job: string) => void) | undefined;
 }

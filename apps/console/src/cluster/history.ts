@@ -47,7 +47,7 @@ export function buildHistory({
   drill,
 }: HistorySources): HistoryEntry[] {
   const decisionById = new Map(decisions.map((decision) => [decision.id, decision]));
-  // The API lists a snapshot twice if it is in two stores that do not replicate to each other.
+  // Deduplicate by id, because the API lists a snapshot twice if it is in two stores that do not replicate to each other.
   const snapshotsById = new Map(snapshots.toReversed().map((snapshot) => [snapshot.id, snapshot]));
   const hasDrillEvent = events.some(
     ({ type, data }) =>

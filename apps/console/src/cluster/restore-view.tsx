@@ -67,7 +67,7 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
     queryKey: ['recovery', path, query],
     queryFn: () => bodyOf(api.GET('/v1/snapshots/{snapshot}/recovery', { params: { path, query } })),
     enabled: point !== undefined,
-    // The commands must not change while the user is typing them.
+    // Never refetch automatically, because the commands must not change while the user is typing them.
     staleTime: 'static',
   });
   const recoveryMethods = recovery.data?.ways ?? [];

@@ -210,7 +210,7 @@ export function isErrorOrWarningTone(tone: Tone): boolean {
   return tone === 'error' || tone === 'warning';
 }
 
-/** Lists the event types to request for a filter. No filter includes the progress events of backups. */
+/** Lists the event types to request for a filter. The progress events of backups are excluded from every filter. */
 export function listEventTypes(kind: Kind | undefined): CloudEvent['type'][] {
   return (Object.keys(DISPLAYS) as CloudEvent['type'][]).filter((type) => {
     const [eventKind, tone] = DISPLAYS[type];

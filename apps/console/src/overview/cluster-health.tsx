@@ -13,7 +13,7 @@ export function HealthStatus({ cluster }: ClusterProps) {
   return <Status tone={tone}>{title}</Status>;
 }
 
-/** `3 h ago (RPO 4 h)`. */
+/** Shows the age of the cluster's backup with its RPO, such as `3 h ago (RPO 4 h)`. */
 export function BackupAge({ cluster: { status } }: ClusterProps) {
   const { newestProven, snapshots, rpoSeconds } = status;
   return (

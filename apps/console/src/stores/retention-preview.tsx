@@ -8,8 +8,7 @@ import { formatCount, pluralize } from '../ui/format.ts';
 import { QueryResult } from '../ui/query-result.tsx';
 
 /**
- * A preview makes the API read a cluster's records. With more clusters than this, it is loaded only on
- * request.
+ * A preview makes the API read a cluster's records. With more clusters than this, the preview is loaded only on request.
  */
 const MAX_AUTOMATIC_CLUSTERS = 20;
 

@@ -23,7 +23,10 @@ const LANES = { writes: [18, 34], deletions: [74, 40], points: [138, 12] } as co
 const HEIGHT = 174;
 /** The height of the two activity lanes. They are cut off when there is nothing to show in them. */
 const ACTIVITY_HEIGHT = 120;
-/** A click this close to a snapshot or to a mass deletion selects that, not the time under the pointer. */
+/**
+ * A click this close to a snapshot or to a mass deletion selects the snapshot or the deletion, not the time under the
+ * pointer.
+ */
 const SNAP_PIXELS = 6;
 const KEYBOARD_STEPS = 100;
 

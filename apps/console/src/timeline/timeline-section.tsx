@@ -47,7 +47,7 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
     refetchInterval: 30_000,
   });
   const pointQuery = restorePointQuery(name, store, choice);
-  // Unlike the other pages, this one keeps `now` current: it resolves it again when more has been stored.
+  // Unlike the other pages, the timeline keeps `now` current by resolving it again whenever newer data has been stored.
   const newestPointKey =
     choice.time === 'now' ? [cluster.status.newest?.id, cluster.status.followed?.revision] : [];
   const point = useQuery({ ...pointQuery, queryKey: [...pointQuery.queryKey, ...newestPointKey] as never });

@@ -26,7 +26,7 @@ export function ErrorAlert({ error, onRetry }: ErrorAlertProps) {
 
 export function describeError(error: unknown): { readonly detail: string; readonly advice?: string } {
   if (error instanceof ApiProblem) return { detail: error.message, advice: error.advice };
-  // Each browser words a failed `fetch` differently, and none of the messages helps the user.
+  // Replace the message of a failed `fetch`, because each browser words it differently and none of the wordings helps the user.
   if (error instanceof TypeError && /fetch|network|load failed/i.test(error.message)) {
     return {
       detail: 'The API is not responding.',

@@ -9,7 +9,7 @@ export interface FindingProps {
   /** Follows the title, in a lighter colour. */
   readonly note?: ReactNode;
   readonly message: string;
-  /** What the user should do about it. */
+  /** What the user should do about the finding. */
   readonly advice?: string | undefined;
   /** Buttons and links. */
   readonly children?: ReactNode;

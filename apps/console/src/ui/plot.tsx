@@ -58,7 +58,7 @@ export function Plot({
         ...(usesUtc() && { tzDate: (seconds) => UPlot.tzDate(new Date(1000 * seconds), 'Etc/UTC') }),
         padding: [8, 18, 0, 0],
         scales: {
-          // With one point, uPlot would choose a range of years.
+          // Set the range of the time axis, because uPlot would choose a range of years for a single point.
           x: {
             range: (_plot, first, last) => (first === last ? [first - 1800, last + 1800] : [first, last]),
           },

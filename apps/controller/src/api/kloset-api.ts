@@ -26,7 +26,7 @@ interface RestorePlanQuery extends Pick<TicketRequest, 'cluster' | 'store' | 're
 
 const PAGE_SIZE = '200';
 const TIMEOUT_MS = 60_000;
-/** Planning a restore may replay a long change log. */
+/** The timeout for planning a restore is long, because planning may replay a long change log. */
 const PLAN_TIMEOUT_MS = 600_000;
 const LONGEST_WAIT_MS = 60_000;
 
@@ -50,8 +50,8 @@ export interface KlosetApi {
   /** Acknowledges the cluster's open mass deletions. It fails with `problem.not-found` if there are none. */
   acknowledge(name: string): Promise<void>;
   /**
-   * Accepts the snapshots up to this one, so that stopped retention resumes. The API queues the request, and then waits
-   * briefly for the maintenance worker.
+   * Accepts the snapshots up to `snapshot`, so that stopped retention resumes. The API queues the request, and then
+   * waits briefly for the maintenance worker.
    */
   acceptRetention(name: string, snapshot: string): Promise<Schemas['KeeperOrder']>;
   job(id: string): Promise<JobView>;

@@ -48,8 +48,8 @@ export async function discoverTargets(
   for (const { kind, selector, spec } of discover) {
     let objects: readonly ControlPlaneObject[];
     try {
-      // This entry could match control planes that belong to the failed entry, and register them with the
-      // wrong settings.
+      // Skip this entry after an earlier entry has failed, because it could match the failed entry's control planes and
+      // register them with the wrong settings.
       if (failedKinds.has(kind) || (kind === 'statefulset' && failedKinds.size > 0))
         throw new Error('an earlier entry in controller.discover failed');
       objects = await listControlPlanesOfKind(kube, kind, selector);

@@ -15,7 +15,10 @@ import { type KubeconfigSource } from './kubeconfig.ts';
 const CREDENTIALS_TTL_MS = 60_000;
 const TIMEOUT_MS = 20_000;
 const PAGE_SIZE = 500;
-/** An API server answers 429 while it is overloaded, or while it fills the cache for a new kind. */
+/**
+ * The maximum number of attempts for a request that gets HTTP 429. An API server answers 429 while it is overloaded, or
+ * while it fills the cache for a new kind.
+ */
 const THROTTLED_ATTEMPTS = 4;
 const LONGEST_WAIT_SECONDS = 5;
 /** The delays before retrying a denied request, which give a new RoleBinding time to take effect. */
@@ -54,7 +57,8 @@ export class KubeClient {
   async watch(...[path, query, onEvent, done]: Parameters<Watch['watch']>): Promise<AbortController> {
     try {
       const config = this.#kubeconfig.current();
-      // The library's watch has no timeout for a credential helper. This call has one, and caches the token.
+      // Authenticate first, because the library's watch has no timeout for a credential helper. `authenticate` has a
+      // timeout, and caches the token.
       await authenticate(
         config,
         new RequestContext(config.getCurrentCluster()?.server ?? '', HttpMethod.GET),
@@ -154,7 +158,7 @@ export class KubeClient {
       );
     }
     if (response.statusCode === 401 && attempt === 1) {
-      // The kubeconfig or its token may have been renewed.
+      // Expire the cached credentials, because the kubeconfig or its token may have been renewed.
       signedIn.until = 0;
       this.#kubeconfig.invalidate();
       return this.#sendRequest(method, path, body, attempt + 1);

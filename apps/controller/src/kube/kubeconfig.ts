@@ -51,7 +51,7 @@ export class KubeconfigFile implements KubeconfigSource {
   }
 }
 
-/** The client library ignores a user's `tokenFile`, which kubectl reads. */
+/** Applies a user's `tokenFile`, which kubectl reads but the client library ignores. */
 function applyTokenFile(config: KubeConfig, text: string, folder: string): void {
   const { users = [] } = parse(text) as { users?: { name: string; user?: { tokenFile?: string } }[] };
   const user = config.getCurrentUser();

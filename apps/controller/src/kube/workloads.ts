@@ -111,7 +111,7 @@ export interface Pod extends KubeObject {
     readonly conditions?: readonly StatusCondition[];
     readonly containerStatuses?: readonly {
       readonly name?: string;
-      /** Only some container runtimes report it. */
+      /** The user that the container runs as. Only some container runtimes report it. */
       readonly user?: { readonly linux?: { readonly uid: number; readonly gid: number } };
       readonly state?: {
         readonly waiting?: { readonly reason?: string; readonly message?: string };

@@ -13,7 +13,7 @@ import { buildTargetSpecSchema } from './custom-resources.ts';
 import { ADMISSION_POLICY, APPROVED_BY, APPROVED_PLAN } from './restore-run.ts';
 import { type Schema } from './target-schema.ts';
 
-/** Builds the CRD of RestoreRun, and the admission policy without which the controller executes none. */
+/** Builds the CRD of RestoreRun, and the admission policy without which the controller executes no RestoreRun. */
 export function buildRestoreRunManifests(): object[] {
   return [
     buildCrd('RestoreRun', 'restoreruns', buildRestoreSpecSchema(), STATUS, [

@@ -5,7 +5,10 @@ import { GROUP } from './api-group.ts';
 import { type RunStatus } from './backup-run.ts';
 import { type Condition } from './conditions.ts';
 
-/** The annotations with which a user approves a plan. The admission policy guarantees that the second names that user. */
+/**
+ * The annotations with which a user approves a plan. The admission policy guarantees that the `approved-by` annotation
+ * names that user.
+ */
 export const APPROVED_PLAN = `${GROUP}/approved-plan`;
 export const APPROVED_BY = `${GROUP}/approved-by`;
 export const ADMISSION_POLICY = 'etcd-kloset-restore-runs';
@@ -181,7 +184,7 @@ export interface RestoreStatus {
   /** The backup that captures the current etcd users before the restored data is written to the new volumes. */
   readonly usersBackup?: BackupRecord | undefined;
   readonly usersFrom?: TicketRequest['usersFrom'];
-  /** The backup from after the clients have stopped. Restoring it reverses the run. */
+  /** The backup that is taken after etcd's clients have stopped. Restoring it reverses the run. */
   readonly safetyBackup?: BackupRecord;
   readonly finalBackup?: BackupRecord;
   readonly state?: string;

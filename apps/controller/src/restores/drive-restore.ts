@@ -87,7 +87,8 @@ export async function reconcileRestoreRun(options: DriveOptions, knownRun: Resto
     isPolicyEnforced ||= await isAdmissionPolicyEnforced(kube, run);
     if (!isPolicyEnforced) return buildStatusWithMessage(run, NO_POLICY);
     if (run.status?.plan !== undefined) return undefined;
-    // A plan would mistake what the other run has stopped and paused for the normal state.
+    // Do not plan while another run is active, because the plan would record the workloads that run has stopped and
+    // paused as the normal state.
     return (await lock.isAnotherRunActive())
       ? buildStatusWithMessage(run, NOT_ITS_TURN)
       : buildStatusWithNewPlan(options, run);
@@ -145,7 +146,7 @@ async function startOrAdvanceRun(
   }
   if (!isRestoreActive(run)) {
     const status = await replanAndStartIfApproved(options, run);
-    // Planning may have outlasted the Lease.
+    // Acquire the Lease again, because it may have expired during planning.
     if (!(await lock.acquire())) return false;
     await saveStatus(kube, run, status);
     if (status.approval !== undefined)

@@ -22,7 +22,7 @@ export interface PlanContext {
 }
 
 export interface JobDescription {
-  /** Unique within a run. */
+  /** The suffix of the Job's name, which is unique within a RestoreRun. */
   readonly suffix: string;
   readonly task: RestoreTask;
   /** The restore point that the Job downloads, if any. */
@@ -109,7 +109,7 @@ export function buildJob(
     securityContext: {
       allowPrivilegeEscalation: false,
       readOnlyRootFilesystem: true,
-      // The root of a new volume may belong to another user.
+      // A Job that runs as root gets these capabilities, because the root directory of a new volume may belong to another user.
       capabilities: { drop: ['ALL'], add: isRoot ? ['CHOWN', 'DAC_OVERRIDE'] : undefined },
     },
     resources: { requests: { cpu: '100m', memory: '128Mi' }, limits: { memory: jobMemory } },

@@ -96,7 +96,8 @@ export class NamespaceLock {
     } catch (error) {
       if (hasKubeStatus(error, 409)) return false;
       if (!(await isCausedByNamespaceDeletion(this.#kube, this.#namespace, error))) throw error;
-      // The run must still resume its operator and drop its finalizer, or the namespace would never be deleted.
+      // Continue without the Lease while the namespace is being deleted. The run must still resume its operator and
+      // drop its finalizer, or the deletion would never finish.
     }
     this.#heldUntil = now + DURATION_SECONDS * 1000;
     return true;

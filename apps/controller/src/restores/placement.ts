@@ -50,7 +50,10 @@ export class Placement {
     return this.#nodes.some((node) => matchesNodeSelectorTerms(node, location));
   }
 
-  /** Chooses the place for a member that has no reachable volume: the zone with the fewest members, and a node without one. */
+  /**
+   * Chooses the location for a member that has no reachable volume: the zone with the fewest members, and a node that
+   * has no member.
+   */
   relocate(otherLocations: readonly Location[]): Location {
     let candidates = this.#nodes;
     const matchExpressions: Requirement[] = [];
@@ -159,7 +162,7 @@ function listSpreadRules({ spec: { template } }: StatefulSet, nodes: readonly No
   const constraints = topologySpreadConstraints
     .filter((each) => each.whenUnsatisfiable === 'DoNotSchedule' && selectsMembers(each))
     .map(({ topologyKey, maxSkew, minDomains = 1, nodeTaintsPolicy }): SpreadRule => {
-      // By default, a zone still counts when all of its nodes are lost.
+      // By default, the scheduler counts a zone in a spread constraint even when all of the zone's nodes are lost.
       const countedNodes = nodes.filter(
         (node) => nodeTaintsPolicy !== 'Honor' || toleratesTaints(node, template.spec),
       );

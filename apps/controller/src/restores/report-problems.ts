@@ -6,10 +6,10 @@ import { isRestoreActive, type RestoreRun } from '../resources/restore-run.ts';
 import { formatClusterName, parseClusterName } from '../targets/cluster-declaration.ts';
 import { isUnableToPlanOrStart } from './drive-restore.ts';
 
-/** The API's limits. */
+/** The API's limits on the number of problems in a report and on the length of each cause. */
 const MAX_ITEMS = 200;
 const MAX_CAUSE = 2000;
-/** The report is repeated, because Redis may have lost it. */
+/** The problem report is resent at this interval, because Redis may have lost it. */
 const RENEW_MS = 60_000;
 /** A step that times out gets this long to start its rollback. */
 const OVERDUE_MS = 60_000;
@@ -52,7 +52,8 @@ export function listRunProblems(
     .map(({ run: { metadata, spec }, problem }) => {
       const { namespace = '', name } = metadata;
       const source = parseClusterName(spec.from.cluster, management);
-      // A run may name any cluster, and must not raise a problem for another namespace's.
+      // Use the source cluster only if it is in the run's namespace. A run may name any cluster, but must not raise a
+      // problem for a cluster of another namespace.
       const target = spec.into.target ?? (source?.namespace === namespace ? source.name : undefined);
       const cluster = formatClusterName(management, { namespace, name: target ?? '' });
       return {

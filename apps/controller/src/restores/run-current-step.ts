@@ -18,7 +18,7 @@ const MAY_GIVE_UP: Partial<Record<RestoreStatus['phase'], readonly StepName[]>> 
   Running: ['StartClients', 'AwaitClients', 'KeepOldVolumes', 'AwaitBackup'],
   RollingBack: ['KeepNewVolumes', 'DiscardNewVolumes', 'AwaitBackup'],
 };
-/** Without these steps, a rollback leaves a mixture of old and restored data. */
+/** The rollback steps that reinstate the old data. If one is skipped, a mixture of old and restored data remains. */
 const PUT_BACK: readonly string[] = ['PutBackVolumes', 'PutBackKeys'] satisfies StepName[];
 
 export interface Progress {
@@ -48,7 +48,8 @@ export async function runCurrentStep(
   } catch (error) {
     hasFailed = true;
     failure = toPermanentFailure(error);
-    // Nothing can be created in a terminating namespace. Its volumes stay on Retain.
+    // Skip the step if the namespace is terminating, because nothing can be created there. The volumes keep the reclaim
+    // policy Retain.
     const isTerminating =
       !canRollBack && (await isCausedByNamespaceDeletion(environment.kube, run.metadata.namespace!, error));
     const record = PUT_BACK.includes(currentStep.name) ? ({ outcome: 'Abandoned' } as const) : {};
@@ -140,7 +141,8 @@ function finishRun(status: RestoreStatus, now: Date): RestoreStatus {
       ...(error === undefined ? [] : [error.message]),
       ...listFinalStatusNotes(status, outcome),
     ].join(' '),
-    // Only a complete restore has waited for its clients.
+    // The downtime is reported only for a restore without errors, because other runs have not waited for their clients
+    // to be ready.
     downtimeSeconds:
       error === undefined
         ? Math.round((Date.parse(clientsReadyAt!) - Date.parse(clientsStoppedAt!)) / 1000)

@@ -41,7 +41,8 @@ const ROUTINE_STEPS: readonly string[] = [
 export async function saveStatus(kube: KubeRequests, run: RestoreRun, next: RestoreStatus): Promise<void> {
   const { namespace, name, generation: observedGeneration } = run.metadata;
   const conditions = withTransitionTimes(run, run.status?.conditions, buildConditions(next)).map(
-    // The spec is immutable, so `status.observedGeneration` applies to all conditions.
+    // The conditions omit `observedGeneration`, because the spec is immutable and `status.observedGeneration` applies
+    // to all of them.
     ({ observedGeneration: _, ...condition }) => condition,
   );
   const status = toPublishedStatus({ ...next, observedGeneration, conditions });
@@ -120,6 +121,7 @@ async function createEvent(
       lastTimestamp: time,
       count: 1,
     })
-    // The status has the same facts, so an event that exists already or is over quota must not stop a restore.
+    // Ignore errors, such as a duplicate Event or an exceeded quota. They must not stop a restore, because the status
+    // has the same facts.
     .catch(() => undefined);
 }

@@ -45,7 +45,7 @@ import {
   stopEtcd,
 } from './steps/workload-steps.ts';
 
-/** Filling volumes can take a long time, during which the destination may have changed. */
+/** Checks that the destination has not changed, because filling the new volumes can take a long time. */
 const requireDestinationUnchanged: Step = async (context) => {
   const { destination } = await inspectDestination(context, context.run);
   if (isDeepStrictEqual(JSON.parse(JSON.stringify(destination)), context.plan.destination))
@@ -117,7 +117,7 @@ const VOLUME_STEPS: readonly StepName[] = [
   'PinBackup',
   'AwaitBackup',
 ];
-/** The backups of a shared etcd continue, because its other tenants keep running. */
+/** The steps of a tenant restore. They do not pause the backups of the shared etcd, because its other tenants keep running. */
 const TENANT_STEPS: readonly StepName[] = [
   'CheckKeys',
   'ConfirmPlan',
@@ -145,8 +145,8 @@ export function hasStepStarted({ steps = [] }: RestoreStatus, step: StepName): b
 export function listCurrentPhaseSteps(status: RestoreStatus): readonly StepName[] {
   if (status.phase !== 'RollingBack')
     return status.plan!.destination.volumes === undefined ? TENANT_STEPS : VOLUME_STEPS;
-  // The tenant may be in another namespace, where it would start on a mixture of old and restored keys. It stays
-  // stopped and paused.
+  // An abandoned run leaves the tenant stopped and paused. The tenant may be in another namespace, where it would
+  // otherwise start on a mixture of old and restored keys.
   if (status.outcome === 'Abandoned' && hasStepStarted(status, 'WriteKeys'))
     return ['CancelJobs', 'PutBackKeys'];
   const includeIfStarted = (started: StepName, undo: StepName): StepName[] =>

@@ -106,7 +106,7 @@ async function findClusterJob(
 ): Promise<JobView | undefined> {
   try {
     const job = await api.job(id);
-    // A user who can write the status could enter the job ID of another tenant's cluster.
+    // Ignore a job of another cluster, because a user who can write the status could enter another tenant's job ID.
     return job.cluster === cluster ? job : undefined;
   } catch (error) {
     if (error instanceof ApiProblem && error.code === 'job.not-found') return undefined;

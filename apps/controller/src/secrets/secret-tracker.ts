@@ -8,10 +8,13 @@ import {
   type TargetCredentials,
 } from './read-secrets.ts';
 
-/** With a round every 15 s, a renewed certificate reaches the API within a minute. */
+/**
+ * How often credentials are reread. With a reconciliation round every 15 s, a renewed certificate reaches the API
+ * within a minute.
+ */
 const CREDENTIALS_INTERVAL_MS = 45_000;
 /**
- * Attached Secrets are reread less often, because a control plane has about a dozen and they rarely change.
+ * Attached Secrets are reread less often than credentials, because a control plane has about a dozen and they rarely change.
  */
 const ATTACHMENTS_INTERVAL_MS = 300_000;
 const MISSING_OPTIONAL_INTERVAL_MS = 60_000;

@@ -10,8 +10,8 @@ export function listAllowedEndpoints(
   rule: Pick<ControllerConfig['rules'][number], 'allowedEndpoints'>,
   { management, namespace }: ResourceLocation,
 ): string[] {
-  // The services resolve Service names in their own cluster, where a namespace with the remote one's name may
-  // belong to another team.
+  // A namespace in a remote cluster gets no default Service patterns. The backup services resolve Service names in
+  // their own cluster, where a namespace of the same name may belong to another team.
   const isRemote = management !== undefined && clusters?.[management]?.kubeconfigFile !== undefined;
   return [
     ...(isRemote ? [] : [`*.${namespace}.svc`, `*.${namespace}.svc.${clusterDomain}`]),

@@ -16,7 +16,7 @@ export function findForeignSnapshotReason(
   { metadata }: KubeObject,
 ): string | undefined {
   const uid = labels[NAMESPACE_UID];
-  // A snapshot from an earlier release has no such label.
+  // A snapshot from an earlier release has no namespace UID label, so its time is compared with the namespace's creation time.
   const isFromEarlierNamespace =
     uid === undefined
       ? Date.parse(snapshotTime) < Date.parse(metadata.creationTimestamp!)

@@ -99,7 +99,7 @@ export function buildDeclaration(config: DeclareConfig, foundTarget: FoundTarget
     cluster,
     definition: {
       ...(spec.suspend === true || isRestoring ? toSuspendedDefinition(definition) : definition),
-      // The RPO still applies, so that a restore that never ends is noticed.
+      // The RPO still applies during a restore, so that a restore that never ends is noticed.
       ...(isRestoring && spec.suspend !== true && { objectiveSeconds: definition['objectiveSeconds'] }),
       allowedEndpoints,
       labels: {

@@ -2,7 +2,10 @@ import { type ClusterProbe, type ClusterView, type KlosetApi } from '../api/klos
 import { type NamespaceBudget } from '../namespace-fairness.ts';
 
 const CONCURRENCY = 8;
-/** An unreachable cluster holds its slot for seconds, so one namespace must not get all slots. */
+/**
+ * Limits the concurrent probes of one namespace, so that it cannot take all slots. A probe of an unreachable cluster
+ * holds its slot for seconds.
+ */
 const CONCURRENCY_PER_NAMESPACE = 2;
 const SUCCESS_INTERVAL_MS = 10 * 60_000;
 const FIRST_RETRY_MS = 15_000;

@@ -145,7 +145,7 @@ async function isHealthy(endpoint: string): Promise<boolean> {
   }
 }
 
-/** The members of a killed run need a moment to exit. */
+/** Waits until a port is free, because the etcd members of a killed demo need a moment to exit. */
 async function waitForFreePort(port: number): Promise<void> {
   await pollUntil(() => isPortFree(port), {
     intervalMs: POLL_MS,

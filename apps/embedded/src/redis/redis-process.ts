@@ -26,7 +26,7 @@ export interface RedisProcess {
   stop(): Promise<void>;
 }
 
-/** Longer than Redis needs to load any realistic amount of queue data. */
+/** The timeout for starting Redis. It is longer than Redis needs to load any realistic amount of queue data. */
 const START_LIMIT_MS = 120_000;
 const POLL_MS = 20;
 const LOG = 'redis.log';
@@ -44,7 +44,7 @@ export async function startRedisProcess(
   access: RedisAccess,
 ): Promise<RedisProcess> {
   const log = openSync(path.join(folder, LOG), 'a', 0o600);
-  // Its own process group keeps Ctrl-C from stopping Redis before the workers.
+  // Redis runs in its own process group, so that Ctrl-C does not stop it before the workers.
   const child = spawn(program, ['-'], { cwd: folder, detached: true, stdio: ['pipe', log, log] });
   closeSync(log);
   const failedToSpawn = once(child, 'error') as Promise<[Error]>;
@@ -133,7 +133,7 @@ async function startFailedError(folder: string, cause?: Error): Promise<Embedded
 export function terminateWhenThisProcessExits(pid: number): () => void {
   const shell = spawn('/bin/sh', ['-c', 'read -r done || kill -TERM "$1"', 'leash', String(pid)], {
     stdio: ['pipe', 'ignore', 'ignore'],
-    // A separate process group does not receive Ctrl-C.
+    // Use a separate process group, so that the shell does not receive Ctrl-C.
     detached: true,
   });
   shell.unref();

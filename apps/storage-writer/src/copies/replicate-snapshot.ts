@@ -53,7 +53,7 @@ export async function replicateSnapshot(
   const eventData = { cluster, store: to, from, snapshot, objects, bytes };
   await recordArrival(redis, { store: to, cluster, snapshot });
   await emitOnce(redis, 'copy.completed', eventData, { traceparent: getActiveTraceparent() });
-  // The target may have replication targets of its own.
+  // Announce the copied snapshot, because the target store may have replication targets of its own.
   await queues.announce({ store: to, cluster, folder, snapshot });
   return result;
 }
@@ -135,7 +135,7 @@ function requireConfiguredTarget(
     {
       advice:
         'Give the API and all workers the same configuration, and restart them. If they already have it, find out who adds jobs to Redis.',
-      // During a rollout, another replica may already have the new configuration.
+      // The error is retryable, because during a rollout another replica may already have the new configuration.
       retryable: true,
     },
   );

@@ -3,7 +3,8 @@ import { type EtcdClient, type RankedMember } from '@etcd-kloset/etcd';
 import { type Observer, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 
 /**
- * A healthy follower catches up with the leader well within this time. A slower one should not get more load.
+ * How long to wait for a lagging member. A healthy member catches up with the leader well within this time, and a
+ * slower one should not get the extra load of a backup.
  */
 const CATCH_UP_MS = 2_000;
 const POLL_MS = 50;
@@ -41,7 +42,8 @@ export async function requireCaughtUp(
         { advice: 'Check the disk, network and load of this member.', retryable: true },
       );
     }
-    // The first status is slightly older than the cluster's revision, so report a lag only after a second one.
+    // The member's first status is slightly older than the cluster's revision, so report a lag only after reading the
+    // status a second time.
     if (!isLagReported) note?.(`member ${name} is behind: waiting for it to catch up`);
     isLagReported = true;
     return false;

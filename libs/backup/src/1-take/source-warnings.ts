@@ -71,7 +71,7 @@ export async function findV2DataWarning(
   try {
     v2Data = await client.checkV2Data(member);
   } catch {
-    // If the member has a real problem, reading its stream will report it.
+    // Ignore the error. If the member has a real problem, reading its snapshot stream will report it.
   }
   if (v2Data === 'none') return undefined;
   const description =

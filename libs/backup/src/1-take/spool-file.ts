@@ -8,7 +8,7 @@ const [closeFile, readFile, writeFile] = [promisify(close), promisify(read), pro
 
 /** The size of one synchronous write to the disk. */
 const PIECE_BYTES = 256 * 1024;
-/** Our share of the kernel's dirty page threshold. Other processes need the rest. */
+/** The share of the kernel's dirty page threshold that spooling may use. Other processes need the rest. */
 const DIRTY_PAGE_SHARE = 0.5;
 
 /** The largest share of free memory that a spool file may use. */

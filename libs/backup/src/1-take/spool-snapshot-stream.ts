@@ -70,7 +70,7 @@ export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<T
       await requireCaughtUp(client, source, minimumRevision, options);
       note?.(`reading member ${getMemberLabel(source.member)} at ${source.status!.endpoint}`);
       const time = options.now();
-      // Runs in parallel with the stream, and finishes long before it.
+      // The check for v2 data runs in parallel with the snapshot stream, and finishes long before the stream does.
       const v2WarningPromise = findV2DataWarning(client, source);
       const { intake, threads } = await spoolFromMember(options, source, rankedMembers, minimumRevision);
       warnAboutSourceMember(options, source, await v2WarningPromise);
@@ -173,7 +173,10 @@ async function spoolFromMember(
   }
 }
 
-/** On two processors, another thread costs more than it saves, unless they lack SHA instructions and hashing takes as long as scanning. */
+/**
+ * Whether to hash in a separate thread. With only two processors, the thread costs more than it saves, unless the
+ * processors lack SHA instructions, which makes hashing as slow as scanning.
+ */
 function isHashThreadFaster(): boolean {
   try {
     return availableParallelism() > 2 || !/ sha(_ni|2) /.test(readFileSync('/proc/cpuinfo', 'latin1'));

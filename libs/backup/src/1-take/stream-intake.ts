@@ -182,7 +182,10 @@ export class StreamIntake {
     this.#returnSlabsToPool();
   }
 
-  /** `set` copies unaligned data into shared memory byte by byte, whereas `fill` uses memcpy. */
+  /**
+   * Copies bytes into the slab with `fill`, which uses memcpy. `set` would copy unaligned data into shared memory byte
+   * by byte.
+   */
   #appendToSlab(bytes: Uint8Array): void {
     const start = this.#current * SLAB_BYTES + this.#filled;
     if (bytes.length > 0) this.#bytes.fill(bytes, start, start + bytes.length);

@@ -35,8 +35,8 @@ const ASKED_WITHIN_MS = 4 * 60_000;
 const CURRENT_REVISION = 0n;
 
 /**
- * The revision of a cluster that was never written to. Its file says 0, which would mean the current
- * revision.
+ * The revision of a cluster that was never written to. Its database file has revision 0, which HashKV would interpret
+ * as the current revision.
  */
 const FIRST_REVISION = 1;
 
@@ -52,7 +52,7 @@ export interface AskOptions {
    */
   readonly begun: number;
   /**
-   * Supplies the compaction revision of the snapshot. An answer with an earlier one cannot be compared, so
+   * Supplies the compaction revision of the snapshot. An answer with an earlier compaction revision cannot be compared, so
    * that member is asked again once it has caught up.
    */
   readonly compacted: () => Promise<number>;

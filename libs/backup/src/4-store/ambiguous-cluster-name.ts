@@ -61,7 +61,7 @@ export async function chooseParentFromSameCluster(
 ): Promise<OwnParent> {
   const newestSnapshot = defaultParent.snapshot?.summary;
   if (newestSnapshot === undefined || clusterId === undefined) return defaultParent;
-  // An imported file does not say which etcd wrote it, so the last backup decides.
+  // An imported file does not say which etcd wrote it, so the last backup of a live cluster is compared instead.
   const latestBackup =
     newestSnapshot.etcd.clusterId === undefined
       ? await findLastBackup(cluster, defaultParent.listing.snapshots)
@@ -156,7 +156,8 @@ export async function findLastUnambiguousSnapshotId(
   // The cluster may have been restored from the last unambiguous snapshot. Its id cannot show that, because a cluster that loses its
   // disk keeps the id.
   const overlap = unambiguousSnapshot && (await newSnapshot.compareRows(unambiguousSnapshot));
-  // If that snapshot cannot be read, an ambiguous imported file makes the new snapshot ambiguous only if the two share rows.
+  // If the last unambiguous snapshot cannot be read, an ambiguous imported file makes the new snapshot ambiguous only
+  // if the two share rows.
   const dependsOnFile = overlap === undefined && previous.source === 'file';
   if (dependsOnFile && (await newSnapshot.compareRows(previous))?.sharedRows === 0) return undefined;
   return overlap !== undefined && isRestoredFrom(newSnapshot, unambiguousSnapshot!, overlap)
@@ -208,7 +209,8 @@ async function areClustersAlternating(
   previous: SnapshotSummary,
 ): Promise<boolean> {
   if (parent === undefined || parent >= previous.id) return false;
-  // The parent is also older if `previous` was still being taken when the rival's backup began.
+  // Check the parent's cluster id too, because the parent is also older than `previous` if `previous` was still being
+  // taken when the other cluster's backup began.
   const summary = await ignoreObjectError(readSummary(cluster, parent));
   return summary === undefined || summary.etcd.clusterId === etcd.clusterId;
 }
@@ -290,7 +292,7 @@ function mayDescendFrom(newSnapshot: Newcomer, earlier: SnapshotSummary, overlap
   if (storedRows === 0) return !isKnownToBeOtherEtcd(newSnapshot, earlier);
   if (isKnownToBeOtherEtcd(newSnapshot, earlier) || isRolledBack || hasDiverged || revision < storedRevision)
     return isRestoredFrom(newSnapshot, earlier, overlap);
-  // A compaction may have removed all of the earlier rows. Otherwise at least the last one must still exist.
+  // A compaction may have removed all rows of the earlier snapshot. Otherwise at least its last row must still exist.
   return sharedRows > 0 || (olderRows === 0 && compactRevision >= storedRevision);
 }
 

@@ -29,8 +29,7 @@ export interface Parent {
   readonly summary: SnapshotSummary | undefined;
   readonly map: SnapshotMap | undefined;
   /**
-   * The parent's reusable row chunks. Each exists with the right size and is not known to be corrupt, and so
-   * is its table.
+   * The parent's reusable row chunks. Each chunk and its table exist with the right size and are not known to be corrupt.
    */
   readonly chunks: readonly RowChunk[];
   /** The sizes of all reusable chunks of the parent, including those of attachments, by digest. */
@@ -92,7 +91,7 @@ export async function renewKeyFileCopies(
     const [cluster, { listing }] = await Promise.all([clusterPromise, parent]);
     await renewRootCopyAndIdleFlags(cluster, listing);
   } catch {
-    // The backup awaits the same promises and reports the error.
+    // Ignore the error, because the backup awaits the same promises and reports it.
   }
 }
 

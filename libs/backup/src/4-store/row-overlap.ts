@@ -48,7 +48,8 @@ export function createRowComparison(
       storedRevision: snapshot.revision,
       olderRows,
     };
-    // Nearly always, the deduplication has just found all of these rows in the parent.
+    // Skip the comparison if deduplication has already found all of the older rows in the parent, which is nearly
+    // always the case.
     if (olderRows === 0 || (snapshot.id === parent.summary?.id && sawAll && knownRows === olderRows))
       return {
         ...sizes,
@@ -76,7 +77,10 @@ function hasNoUserData({ rows, buckets }: SnapshotSummary): boolean {
   );
 }
 
-/** Whether a row is the one that a revision bump leaves. Any two databases that were bumped to one revision have the same such row. */
+/**
+ * Whether a row is the one that a revision bump leaves. Any two databases that were bumped to the same revision have an
+ * identical bump row.
+ */
 function isRevisionBumpRow(u32: Uint32Array, row: number): boolean {
   return u32[row * ROW_U32 + LENGTH] === REVISION_KEY_SIZE;
 }

@@ -3,7 +3,7 @@ import { type StoredChunk } from './chunk-sink.ts';
 
 /** A new chunk that is not in a table yet, with the data for its table section. */
 export interface DraftSection extends Omit<TableSection, 'digest' | 'objectSize'> {
-  /** The sink's number for it. */
+  /** The sequence number that the sink assigned to the chunk. */
   readonly sequence: number;
   /** The stored object, or undefined if the chunk was not yet known to be stored. */
   readonly stored: StoredChunk | undefined;
@@ -15,7 +15,7 @@ export interface DraftSection extends Omit<TableSection, 'digest' | 'objectSize'
  * times.
  */
 export interface SnapshotDraft {
-  /** The store's id, and below it the cluster's id. Each has 32 hex digits. */
+  /** The store's id. Like the id in `cluster`, it has 32 hex digits. */
   readonly store: string;
   readonly cluster: string;
   /** The key epoch in which its chunks are encrypted. */
@@ -30,7 +30,7 @@ export interface SnapshotDraft {
   readonly rowChunks: readonly RowChunk[];
   /** The tables of `rowChunks`. */
   readonly tables: readonly StoredChunk[];
-  /** The remaining row chunks, in revision order. */
+  /** The row chunks that are not in a table yet, in revision order. */
   readonly sections: readonly DraftSection[];
   readonly bucketChunks: readonly StoredChunk[];
   /** Chunks that only attachments use. */

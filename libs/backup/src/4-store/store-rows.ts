@@ -223,9 +223,9 @@ interface ChunkWriterOptions {
 export interface WrittenChunks {
   /** The chunks that are already in a table. */
   readonly tabled: readonly RowChunk[];
-  /** The sizes of their tables, by digest. */
+  /** The sizes in bytes of the tables of the chunks in `tabled`, by digest. */
   readonly tables: ReadonlyMap<string, number>;
-  /** The remaining chunks, in revision order. */
+  /** The chunks that are not in a table yet, in revision order. */
   readonly sections: readonly DraftSection[];
 }
 

@@ -103,7 +103,7 @@ async function writeTablesAndRecord(
       ...draft.summary,
       warnings,
       bytes: { ...bytes, added: bytes.added + chunkBytes + tables.added },
-      // The start and the end may have been measured on different machines.
+      // The duration is clamped to zero, because the start and the end may have been measured on different machines.
       durationMs: Math.max(0, now().getTime() - startedAt.getTime()),
     },
     map: { tables: tables.tables, rowChunks: tables.rowChunks, bucketChunks },

@@ -19,7 +19,7 @@ import { MAX_CLOCK_SKEW_MS, requireClockInSyncWithStore } from '@etcd-kloset/sna
 
 export interface CommitInput {
   readonly cluster: Cluster;
-  /** Its `bytes.added` excludes the record, which `commitSnapshotRecord` adds. */
+  /** The summary's `bytes.added` excludes the record, which `commitSnapshotRecord` adds. */
   readonly summary: SnapshotSummary;
   readonly map: SnapshotMap;
   /** The sizes of the chunks that only attachments use, by digest. */

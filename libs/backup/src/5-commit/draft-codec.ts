@@ -22,7 +22,10 @@ import { type DraftSection, type SnapshotDraft } from '../4-store/snapshot-draft
  */
 const VERSION = 1;
 const HEAD_BYTES = 5;
-/** Far larger than any real draft. A larger declared size is rejected before memory is allocated. */
+/**
+ * The size limit for a draft, which is far larger than any real draft. A larger declared size is rejected before memory
+ * is allocated.
+ */
 const MAX_BYTES = 256 * 1024 * 1024;
 /** Bounds the declared row count of a chunk, which determines the size of its live map. */
 const MAX_CHUNK_ROWS = 1 << 20;

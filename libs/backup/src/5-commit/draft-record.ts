@@ -202,7 +202,7 @@ async function detectTimelineOfLiveBackup(
     etcd,
     revision,
     compactRevision,
-    // The rows of a corrupt member differ from the store without any rollback.
+    // Omit the rows after a hash mismatch, because the rows of a corrupt member differ from the store even without a rollback.
     rows: verdict.proof === 'mismatch' ? undefined : sequence,
     epoch: cluster.ring.epoch,
     startedAtMs: startedAt.getTime() + ((await clockOffset) ?? 0),
@@ -229,7 +229,7 @@ async function compareChangeLogWithSnapshot(
     rows,
   };
   for (const { after, to, hasSameLastRow } of await findDifferingSegments(cluster, observation, signal)) {
-    // Retract only if the change log is certainly wrong. Otherwise the source member may be at fault, or the
+    // Retract segments only if the change log is certainly wrong. Otherwise the source member may be at fault, or the
     // cluster was restored, which is when restore points are needed most.
     const isChangeLogWrong = hasSameLastRow && scannedContent.verdict.proof === 'proven';
     const reason =

@@ -18,7 +18,7 @@ interface PresetFiles {
   readonly files: AttachmentFile[];
   /** Paths that such a host usually has but this one lacks. */
   readonly missing: string[];
-  /** One for each configuration file that could not be parsed, so that the files it names are unknown. */
+  /** One warning for each configuration file that could not be parsed, so that the files it names are unknown. */
   readonly warnings: string[];
 }
 

@@ -91,7 +91,7 @@ function listFiles(file: string, name: string): FoundFile[] {
     .sort()
     .flatMap((entry) => {
       const childPath = path.join(file, entry);
-      // A symlink to a folder could form a loop.
+      // Symlinks to folders are not followed, because they could form a loop.
       if (
         withAttachmentErrorMapping(childPath, () => lstatSync(childPath)).isSymbolicLink() &&
         withAttachmentErrorMapping(childPath, () => statSync(childPath)).isDirectory()

@@ -131,7 +131,7 @@ export async function importSnapshot(
     const storageVersion = analysis.decoded ? analysis.storageVersion : undefined;
     const sink = createLocalSink(cluster, threads);
     const parent = readParent(cluster, warn, snapshotTime.time);
-    // Awaited after the commit, so that a failure of the draft is reported first.
+    // The key file renewal is awaited after the commit, so that a failure of the draft is reported first.
     const keyFileRenewal = renewKeyFileCopies(Promise.resolve(cluster), parent);
     const { draft, loadTable } = await storeChunksAndDraftRecord({
       progress,
@@ -273,7 +273,7 @@ function requireReadableByEtcd({ analysis, size }: Intake, file: string): void {
   const { foreign, damaged, reason } = analysis;
   if (foreign) throw badFileError(`${file} is not an etcd database: ${reason}`);
   if (damaged) throw corruptFileError(file, reason);
-  // `etcdutl` would misjudge from the size whether the file ends with a checksum.
+  // Reject an unaligned size, because `etcdutl` would misjudge from it whether the file ends with a checksum.
   if (size % ALIGNMENT !== 0)
     throw truncatedFileError(file, `it ends in the middle of a page and cannot be decoded: ${reason}`);
 }

@@ -139,7 +139,7 @@ async function listFiles(folder: string): Promise<FolderListing> {
   const entries = await readdir(folder, { withFileTypes: true });
   for (let index = 0; index < entries.length; index++) {
     const { name, parentPath } = entries[index]!;
-    // `lost+found` is at the root of a file system and readable only by root.
+    // Skip `lost+found`, which is at the root of a file system and readable only by root.
     if (!entries[index]!.isDirectory() || name === 'lost+found') continue;
     const childPath = path.join(parentPath, name);
     try {

@@ -6,7 +6,7 @@ export interface SnapshotTime {
   readonly time: Date;
   /** The source: the user's option, a file or folder name, the archive entry, or the modification time. */
   readonly from: 'option' | 'name' | 'archive' | 'file';
-  /** The source in words. It continues the sentence "the time of FILE is …, ". */
+  /** A description of where the time came from. It continues the sentence "the time of FILE is …, ". */
   readonly how: string;
 }
 
@@ -249,7 +249,10 @@ function fromUnixTimestamp(text: string, ms: number): NamedTime {
   return { time: new Date(ms), text, hasZone: true, isDay: false };
 }
 
-/** Needed because JavaScript parses 31 February as 3 March. */
+/**
+ * Whether the date exists in the calendar. Parsing alone does not show that, because JavaScript parses 31 February as 3
+ * March.
+ */
 function isValidDate(date: string): boolean {
   const time = new Date(date);
   return !Number.isNaN(time.getTime()) && time.toISOString().startsWith(date);

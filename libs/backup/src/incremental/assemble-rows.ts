@@ -94,11 +94,11 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
     keptOfKubernetes,
   } = await watchWritesAndListKeys(options, startRevision, listingRevision);
   spooledRows.flush();
-  // A member serves no listings while it computes a hash, so request this one now, while the tables are being
-  // read.
+  // A member serves no listings while it computes a hash, so request the hash for the start of the history now, while
+  // the tables are being read.
   const historyStartHash =
     keepsParentRows || listingRevision === reachedRevision ? undefined : options.hashAt(listingRevision);
-  // It is awaited later, unless an earlier step fails.
+  // Avoid an unhandled rejection. The hash is awaited later, unless an earlier step fails.
   historyStartHash?.catch(() => undefined);
 
   const spooledRowCount = spooledRows.log.count;
@@ -188,7 +188,7 @@ async function watchWritesAndListKeys(
     listingRevision,
     pendingWrites,
   );
-  // Wait for both, so that neither writes to the spool after this function has returned.
+  // Wait for both the watch and the key listing, so that neither writes to the spool after this function has returned.
   await Promise.all(
     [pendingWrites, listing].map((each) => each.catch((error: unknown) => failureController.abort(error))),
   );

@@ -6,7 +6,10 @@ import { computeKeyValueSize, REVISION_KEY_SIZE, writeKeyValue, writeRevisionKey
  * fastest.
  */
 const PAGE_KEYS = 10_000;
-/** The member also loads the values of a page into memory, even though it does not send them. */
+/**
+ * Limits the size of a page including its values, because the member loads the values into memory even though it does
+ * not send them.
+ */
 const PAGE_BYTES = 64 * 1024 * 1024;
 const NO_END = Uint8Array.of(0);
 
@@ -23,7 +26,7 @@ export async function* listLiveKeys(
   const limit = Math.max(1, Math.min(PAGE_KEYS, Math.floor(PAGE_BYTES / rowBytes)));
   const requestPageFrom = (key: Uint8Array): Promise<KeyPage> => {
     const page = client.listPage({ key, rangeEnd: NO_END, revision: BigInt(revision), limit });
-    // If the consumer stops early, the prefetched page is never awaited.
+    // Avoid an unhandled rejection, because the prefetched page is never awaited if the consumer stops early.
     page.catch(() => undefined);
     return page;
   };

@@ -64,7 +64,10 @@ export interface ReadChanges extends AssembledRows {
   close(): Promise<void>;
 }
 
-/** etcd may compact revisions while they are being read. Kubernetes compacts every five minutes. */
+/**
+ * Reading the changes is attempted this many times, because etcd may compact revisions while they are being read.
+ * Kubernetes compacts every five minutes.
+ */
 const ATTEMPTS = 2;
 /** Each lease needs its own request, so a cluster with more leases gets a full snapshot. */
 const MAX_LEASES = 10_000;
@@ -265,7 +268,7 @@ async function verifyRowsUpToCompactRevision(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   if (beginning === undefined) return;
-  // Every row up to that revision is one that HashKV includes.
+  // HashKV includes every assembled row up to `compactRevision`.
   const [computedHash] = await runWithYields(hashKVInSteps(rows, compactRevision, [0], newest), signal);
   if ((await beginning) !== computedHash)
     throw new UnknownOrder(
@@ -285,7 +288,7 @@ async function readLeaseTtls(
   requireLeaseCountWithinLimit(leases.size);
   const ttlByLease = new Map<bigint, number>();
   await forEachConcurrently([...leases], { atOnce: LEASES_AT_ONCE }, async (id) => {
-    // A lease that has just expired may still have keys in the snapshot.
+    // Use a fallback TTL for a lease that has just expired, because it may still have keys in the snapshot.
     ttlByLease.set(id, (await client.leaseGrantedTtl(id)) ?? LEASE_SECONDS);
   });
   return ttlByLease;

@@ -4,7 +4,7 @@ import { convertWatchEventsToRows } from '@etcd-kloset/change-log';
 import { FullSnapshotNeeded } from './fallback-errors.ts';
 import { type SpooledRows } from './spooled-rows.ts';
 
-/** If more keys have changed, a full snapshot is just as fast. */
+/** The maximum number of changed keys in an incremental snapshot. Beyond it, a full snapshot is just as fast. */
 const MAX_KEYS = 1_000_000;
 /** The timeout for the watch, which normally catches up within seconds. */
 const WATCH_TIMEOUT_MS = 60_000;

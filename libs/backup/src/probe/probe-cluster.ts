@@ -38,7 +38,7 @@ interface MemberProbe {
   readonly peerUrls: readonly string[];
   /** Undefined if the member did not answer. */
   readonly status: MemberHealth | undefined;
-  /** Why it did not answer. */
+  /** Why the member did not answer. */
   readonly error: ProbeError | undefined;
   readonly alarms: readonly Alarm['type'][];
 }
@@ -91,7 +91,7 @@ async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
     client.members(),
     catchEtcdError(client.alarms()),
     catchEtcdError(client.linearizableRevision()),
-    // Like a snapshot, this needs the root role.
+    // This request tests the user's permissions, because it needs the root role just as a snapshot does.
     catchEtcdError(client.hasUsers()),
   ]);
   const memberStatuses = await Promise.all(
@@ -100,7 +100,8 @@ async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
   const activeAlarms = alarms instanceof EtcdError ? undefined : alarms;
   return {
     clusterId: client.clusterId,
-    // Both requests need a quorum, but this user may not be permitted to read the revision.
+    // A successful read of either the revision or the alarms proves a quorum. One is enough, because this user may not
+    // be permitted to read the revision.
     quorum: !(revision instanceof EtcdError) || !(alarms instanceof EtcdError),
     revision: revision instanceof EtcdError ? undefined : Number(revision),
     leader: findLeader(memberStatuses.map(({ status }) => status)),

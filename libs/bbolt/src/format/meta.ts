@@ -19,7 +19,7 @@ const NO_FREELIST = 0xffff_ffff_ffff_ffffn;
 export const META_AREA_BYTES = MAX_PAGE_BYTES + PAGE_HEADER_BYTES + META_BYTES;
 
 export interface BoltMeta {
-  /** In bytes. */
+  /** The page size in bytes. */
   readonly pageSize: number;
   /** The page at the root of the tree of top-level buckets. */
   readonly root: number;

@@ -5,7 +5,7 @@ import { damagedFileError } from '../bolt-error.ts';
  * CLI.
  */
 export interface ByteSource {
-  /** In bytes. */
+  /** The size of the file in bytes. */
   readonly size: number;
   /**
    * The bytes are valid until the next call of `read`.

@@ -5,7 +5,7 @@ import { requireAscendingBucketNames, requireValidRowSize, outOfOrderError } fro
 
 /** The page layout of a file that has not been written yet. */
 export interface BoltPlan {
-  /** In bytes. */
+  /** The page size in bytes. */
   readonly pageSize: number;
   /** The size of the file in bytes, a multiple of the page size. */
   readonly size: number;

@@ -36,7 +36,7 @@ export function* findBackupProblems(
     };
 }
 
-/** @param snapshots the ids of those that were written with a revoked key */
+/** @param snapshots the ids of the snapshots that were written with a revoked key */
 export function describeRevokedKey(snapshots: readonly string[]): Finding {
   return {
     code: 'backup.revoked-key',

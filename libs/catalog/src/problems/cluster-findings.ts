@@ -16,7 +16,10 @@ import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 const DAY_MS = 86_400_000;
 /** A mass deletion that no operator has acknowledged is reported for this long. */
 export const MASS_DELETION_OPEN_MS = DAY_MS;
-/** cert-manager renews a certificate of 90 days when 30 are left, so a warning at 30 days would be premature. */
+/**
+ * How long before a certificate expires the warning begins. A warning at 30 days would be premature, because
+ * cert-manager renews a 90-day certificate when 30 days are left.
+ */
 const CERTIFICATE_WARNING_MS = 14 * DAY_MS;
 
 export function* findClusterProblems(cluster: ClusterEvidence, now: Date): Generator<Finding> {

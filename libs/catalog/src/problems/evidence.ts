@@ -48,7 +48,7 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly massDeletions?: readonly MassDeletionEvidence[] | undefined;
   /** The tokens of the problems that an operator has acknowledged. */
   readonly acknowledged?: readonly string[] | undefined;
-  /** When the client certificate expires. Default: that of the latest snapshot. */
+  /** When the client certificate expires. Default: the expiry recorded in the latest snapshot. */
   readonly certificateExpiresAt?: string | undefined;
   readonly hostFilesProblem?: HostFilesProblem | undefined;
 }

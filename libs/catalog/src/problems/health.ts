@@ -13,7 +13,7 @@ export interface Health {
   readonly summary: string;
   /** The critical problems, the most serious one first. */
   readonly problems: readonly Problem[];
-  /** The other problems. */
+  /** The problems that are not critical. */
   readonly warnings: readonly Problem[];
 }
 

@@ -53,7 +53,7 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
         ...finding,
         subject: cluster.name,
         clusters: [cluster.name],
-        // A registered cluster can still be restored from its own store.
+        // The problem is not critical, because a registered cluster can still be restored from its own store.
         severity: finding.code === 'retention.stopped' ? 'warning' : 'error',
         cause: `Store ${name}: ${finding.cause}`,
       };

@@ -61,7 +61,8 @@ export function linkProblemsToCauses(candidates: readonly Candidate[], options: 
   const consequences = Map.groupBy(linkedProblems, ({ causedBy }) => causedBy);
   const openProblems = linkedProblems.flatMap((problem) => {
     if (problem.endedAt === undefined) return [problem];
-    // An interruption is noticed only afterwards, and its consequences only when the stores have been read again.
+    // An interruption stays open longer after it has ended, because it is noticed only afterwards, and its consequences
+    // appear only when the stores have been read again.
     const waitMs = problem.severity === 'info' ? CATCH_UP_MS : options.settleMs;
     if (+options.now - Date.parse(problem.endedAt) < waitMs) return [problem];
     const remainingConsequences =
@@ -93,7 +94,7 @@ function isPossibleCauseOf(
   if (!outageAffectsStore && !(problem.code.startsWith('copy.') && sharesCluster())) return false;
   if (cause.endedAt === undefined) return true;
   const endedAt = Date.parse(cause.endedAt);
-  // A backup that fails, or a worker that is missing, after the outage has another cause.
+  // An outage does not explain a backup failure or a missing worker that occurs after the outage has ended.
   if (problem.code === 'backup.failed' && Date.parse(evidenceAt ?? problem.since) > endedAt) return false;
   if (PROBLEM_KINDS[problem.code].isOutage && problem.endedAt === undefined) return false;
   const rpoMs = clustersByName.get(problem.clusters[0] ?? '')?.policy.rpoMs ?? 0;

@@ -15,7 +15,7 @@ export type ProblemAction = (typeof PROBLEM_ACTIONS)[number];
 
 /** An open problem. Its texts contain no relative times, so they change only when the facts do. */
 export interface Problem {
-  /** The same for as long as the problem is open. Together with `since`, it identifies one occurrence. */
+  /** The id stays the same for as long as the problem is open. Together with `since`, it identifies one occurrence. */
   readonly id: string;
   readonly code: ProblemCode;
   readonly severity: Severity;
@@ -43,7 +43,7 @@ export interface Problem {
 export interface ProblemList {
   /** When the list was derived (RFC 3339). */
   readonly time: string;
-  /** The most serious one first. */
+  /** The open problems, with the most serious one first. */
   readonly problems: readonly Problem[];
   /** Problems that have not yet lasted for the settling time. */
   readonly pending: readonly Problem[];

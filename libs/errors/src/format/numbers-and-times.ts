@@ -9,7 +9,7 @@ export function formatBytes(bytes: number): string {
   do {
     scaledValue /= 1000;
     unit++;
-    // 999,950 would be printed as 1000.0 of the smaller unit.
+    // The threshold is just below 1000, because 999,950 would otherwise be rounded to 1000.0 of the smaller unit.
   } while (scaledValue >= 999.95 && unit < SIZE_UNITS.length - 1);
   return `${scaledValue.toFixed(1)} ${SIZE_UNITS[unit]!}`;
 }

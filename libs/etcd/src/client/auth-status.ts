@@ -4,7 +4,7 @@ import { encodeMessage, readFields } from './wire/protobuf.ts';
 
 export interface AuthStatus {
   readonly enabled: boolean;
-  /** etcd increases it whenever a user, a role or a password changes. */
+  /** The auth revision, which etcd increases whenever a user, a role or a password changes. */
   readonly revision: number;
   readonly users: readonly string[];
 }
@@ -17,7 +17,7 @@ export interface AuthUser {
   readonly roles: readonly string[];
 }
 
-/** Needs a quorum, etcd 3.5, and the role `root` if authentication is enabled. */
+/** Reads the cluster's authentication status. It needs a quorum, etcd 3.5, and the role `root` if authentication is enabled. */
 export async function readAuthStatus(session: Session): Promise<AuthStatus> {
   const settings = { requireLeader: true };
   const { enabled, revision } = await session.callAny(

@@ -120,7 +120,7 @@ export class EtcdClient {
     );
   }
 
-  /** etcd refuses if the cluster would lose its quorum. */
+  /** Removes a member. etcd refuses if the cluster would lose its quorum. */
   async removeMember({ id }: Pick<Member, 'id'>): Promise<void> {
     await this.#session.callAny(
       'remove a member',
@@ -385,13 +385,14 @@ export class EtcdClient {
 
   async #startWatch(member: Member, request: Buffer): Promise<{ endpoint: Endpoint; call: WatchCall }> {
     if (member.isProxy === true) {
-      // With --namespace, a proxy's watch has other keys than its snapshot, and nothing reveals that setting.
+      // Refuse to watch through a gRPC proxy. With --namespace, a proxy's watch has different keys than its snapshot,
+      // and a client cannot detect that setting.
       throw new EtcdError('etcd.bad-endpoint', "Continuous backup does not work through etcd's grpc-proxy.", {
         advice: 'Give the endpoints of the members, or of a TCP load balancer in front of them.',
         context: { reason: 'grpc-proxy' },
       });
     }
-    // This read renews an expired token. In some releases a watch with such a token only reports "permission
+    // This read renews an expired token. In some releases a watch with an expired token only reports "permission
     // denied".
     const { endpoint, response } = await this.#callMember(
       member,

@@ -115,14 +115,15 @@ function openSession(
     {
       createConnection: () => transport,
       settings: { initialWindowSize: windowBytes, enablePush: false },
-      // The windows already limit buffering. A low value here would only make Node refuse streams.
+      // The session memory limit is high, because the flow-control windows already limit buffering. A low value would
+      // only make Node refuse streams.
       maxSessionMemory: 1024,
     },
   );
   // Node does not always notify the session when its transport ends, for example after a TLS alert.
   transport.once('error', (error) => session.destroy(error));
   transport.once('close', () => session.destroy());
-  // A failed session also closes, and its users check for that.
+  // Ignore the error event, because a failed session also closes, and callers check whether it is closed.
   session.on('error', () => undefined);
   return session;
 }

@@ -15,7 +15,7 @@ export interface NameResolver {
 
 const SYSTEM_RESOLVER: NameResolver = {
   lookup: (host) => dns.lookup(host, { all: true, hints: ADDRCONFIG }),
-  // Not `dns.reverse`, which reports every failure as a missing record.
+  // `dns.reverse` is not used, because it reports every failure as a missing record.
   resolvePtr: (name) => dns.resolvePtr(name),
 };
 
@@ -153,7 +153,7 @@ function createCidrMatcher(
 
 function toReverseDnsName(ip: string): string {
   if (net.isIPv4(ip)) return `${ip.split('.').reverse().join('.')}.in-addr.arpa`;
-  // A URL has the address in hexadecimal groups only.
+  // Parse the IPv6 address as a URL, which normalises it to hexadecimal groups only.
   const [head = [], tail = []] = new URL(`http://[${hostWithoutZone({ host: ip })}]`).hostname
     .slice(1, -1)
     .split('::')

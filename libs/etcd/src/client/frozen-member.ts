@@ -1,5 +1,5 @@
 /*
- * Tells a frozen member from an idle or a busy one, while a watch receives nothing.
+ * Distinguishes a frozen member from an idle or busy one while a watch receives nothing.
  *
  * HTTP/2 pings cannot do that quickly, because etcd disconnects a client that sends more than one in five seconds. The probe is a request
  * that a member answers from memory, so a slow disk, a HashKV, a defragmentation or an election does not delay it.
@@ -13,8 +13,8 @@ const QUIET_MS = 1500;
 /** The other members are probed if the watched member has not answered after this long. */
 const ANSWER_MS = 1000;
 /**
- * The watched member gets this long to answer after another member has, because the delay may have been in this process
- * or its network.
+ * After another member has answered its probe, the watched member gets this much more time to answer, because the delay
+ * may have been in this process or its network.
  */
 const GRACE_MS = 500;
 /** If the watched member is the only known voter: how often to check whether the client has discovered other voters. */
@@ -32,7 +32,8 @@ export interface MemberProbes {
 }
 
 /**
- * Resolves to an error once the watched member answers nothing while another voter does. It rejects when the signal is aborted.
+ * Resolves to an error once the watched member stops responding while another voter still responds. It rejects when the
+ * signal is aborted.
  *
  * @param heardAt returns the `performance.now()` at which the watch last had no reason to wait for the member
  */

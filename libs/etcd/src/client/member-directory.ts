@@ -10,7 +10,7 @@ import { type ResponseHeader, STATUS } from './wire/messages.ts';
 
 /** Once one endpoint has answered, the others get this long to show that they belong to the same cluster. */
 const GRACE_MS = 500;
-/** An endpoint that did not answer is not asked again for this long. */
+/** An endpoint that did not answer is not contacted again for this long. */
 const RETRY_AFTER_MS = 10_000;
 
 /**
@@ -22,7 +22,7 @@ const RETRY_AFTER_MS = 10_000;
  * token or snapshot to be sent unencrypted, whether by mistake or on purpose.
  */
 export class MemberDirectory {
-  /** The members that the cluster listed last. A search behind a load balancer ends when it has found them all. */
+  /** The most recent member list that the cluster returned. A search behind a load balancer ends when it has found them all. */
   members: readonly Member[] | undefined;
   readonly #given: readonly Endpoint[];
   readonly #settings: EndpointSettings;
@@ -30,7 +30,10 @@ export class MemberDirectory {
   readonly #onlyGiven: boolean;
   readonly #advertised = new Map<string, Endpoint>();
   readonly #identities = new Map<Endpoint, Promise<bigint>>();
-  /** Extra connections to given addresses that are load balancers, by the member that each leads to. */
+  /**
+   * Extra connections through the configured addresses that are load balancers, keyed by the id of the member that each
+   * connection reaches.
+   */
   readonly #balanced = new Map<bigint, Endpoint>();
   /** The members that were recently found to be frozen, by id. */
   readonly #suspended = new Map<string, EtcdError>();
@@ -85,7 +88,10 @@ export class MemberDirectory {
     }
   }
 
-  /** Fails the running calls to a frozen member, and for a while all new ones, so that none waits for its timeout. */
+  /**
+   * Fails the running calls to a frozen member, so that none waits for its timeout. New calls to the member also fail
+   * for a while.
+   */
   suspend({ id }: Member, endpoint: Endpoint, error: EtcdError): void {
     endpoint.answers = false;
     endpoint.close();

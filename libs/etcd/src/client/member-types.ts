@@ -10,7 +10,10 @@ export interface Member {
   readonly isProxy?: true;
 }
 
-/** etcd's grpc-proxy hides the real members, and passes each call on to any of them. This entry stands for them all. */
+/**
+ * etcd's grpc-proxy hides the real members, and passes each call on to any of them. This placeholder represents all
+ * members behind the proxy.
+ */
 export const GRPC_PROXY: Member = {
   id: '0',
   name: 'grpc-proxy',

@@ -6,7 +6,10 @@ import { EtcdError } from './etcd-error.ts';
  * balancer.
  */
 const PROBES = 4;
-/** A balancer that picks one of five members at random misses a given member once in 200 searches of this length. */
+/**
+ * The most connections that one search opens. With this limit, a load balancer that picks one of five members at random
+ * misses a given member once in 200 searches.
+ */
 const MAX_CONNECTIONS = 24;
 /** A failed connection can cost a whole timeout, so a search that has taken this long ends at the next failure. */
 const FAILURE_BUDGET_MS = 2_000;

@@ -16,12 +16,12 @@ export interface SnapshotOptions {
 export interface SnapshotStart {
   /** The total size of the stream: the database file plus its SHA-256. */
   readonly bytes: number;
-  /** As in {@link SnapshotResult}. */
+  /** The schema version of the database, such as `3.6.0`. It is empty before etcd 3.6. */
   readonly storageVersion: string;
 }
 
 export interface SnapshotResult {
-  /** Length of the database file plus 32 for the SHA-256 of it that follows. */
+  /** The size of the stream in bytes: the database file plus its trailing 32-byte SHA-256. */
   readonly bytes: number;
   /** The schema of the database, such as `3.6.0`; empty before etcd 3.6. */
   readonly storageVersion: string;
@@ -33,7 +33,7 @@ const STALL_TIMEOUT_MS = 60_000;
 
 /** A running Snapshot call, with a function that converts its status into an error. */
 interface SnapshotCall extends Call {
-  /** For messages. */
+  /** The member's address, for use in messages. */
   readonly endpoint: string;
   readonly describe: (status: GrpcStatus) => EtcdError;
 }
@@ -275,7 +275,7 @@ const VERSION = 4;
  * buffered.
  */
 const MAX_MESSAGE_BYTES = 1024 * 1024;
-/** Longer than any version. */
+/** The size limit of the version field in bytes, which is longer than any real version. */
 const TEXT_LIMIT = 64;
 
 /**

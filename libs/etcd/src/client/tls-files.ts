@@ -48,7 +48,7 @@ export async function readCertificateExpiry({ certFile, cert }: EtcdTls = {}): P
     const pem = certFile === undefined ? cert : await readPem(certFile, 'CERTIFICATE');
     return pem === undefined ? undefined : new X509Certificate(pem).validToDate;
   } catch {
-    // A connection that needs the certificate reports what is wrong with it.
+    // Ignore the error here, because any connection that needs the certificate reports it.
     return undefined;
   }
 }

@@ -1,4 +1,4 @@
-/** Longer than any real etcd message. */
+/** The maximum number of characters kept from a server's text, which is more than any real etcd message has. */
 const MAX_LENGTH = 1000;
 
 /** Truncates text from a server, so that it cannot flood logs, jobs or snapshot records. */

@@ -84,7 +84,8 @@ export async function* watchCluster(
       // On an idle cluster no new revision resets the failure count. A long-lasting watch therefore resets it, so that
       // occasional disconnections do not add up.
       if (performance.now() - startedAt > LASTING_MS && getErrorCode(error) !== 'etcd.stalled') failures = 0;
-      // A busy member may need long for a backlog of large revisions, and it starts over with each new watch.
+      // Increase the timeout after a stall, because a busy member may take a long time to send a backlog of large
+      // revisions, and starts over with each new watch.
       if (getErrorCode(error) === 'etcd.stalled') lagTimeoutMs *= 2;
       const retryDelayMs = PAUSES_MS[failures];
       if (!isTemporary(error) || retryDelayMs === undefined) throw error;

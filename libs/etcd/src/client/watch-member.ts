@@ -54,7 +54,7 @@ export interface WatchedRevision {
 
 /** A running Watch call, with a function that converts its status into an error. */
 export interface WatchCall {
-  /** For messages. */
+  /** The member's address, for use in messages. */
   readonly endpoint: string;
   readonly answer: AsyncIterable<Buffer>;
   readonly status: Promise<GrpcStatus>;
@@ -67,8 +67,8 @@ export interface WatchCall {
 
 export const LAG_TIMEOUT_MS = 10_000;
 /**
- * The delay before a cluster revision is reported. By then the watch has noticed if the cluster was
- * recreated, whose revisions belong to another timeline.
+ * The delay before a cluster revision is reported. It gives the watch time to detect a recreated cluster, whose
+ * revisions belong to another timeline.
  */
 const SETTLE_MS = 1000;
 /** The longest watch response that is accepted. About a million deletions fit into it. */
@@ -93,8 +93,8 @@ export async function* watchMember(
     lagTimeoutMs = LAG_TIMEOUT_MS,
     onClusterRevision,
   } = options;
-  // Some releases lose deletions at the compaction revision itself. Starting one revision earlier makes the
-  // watch fail in that case.
+  // Some etcd releases omit deletions at the compaction revision itself. Start one revision earlier, so that the watch
+  // fails if `from` is the compaction revision.
   const call = await start(from > 1n && options.mayStartAtCompaction !== true ? from - 1n : from);
   const { endpoint, answer, cancel, probes } = call;
   const position = new WatchProgress(from, previousKeyValues);
@@ -235,7 +235,7 @@ interface LagCheck extends Pick<WatchOptions, 'onClusterRevision'> {
 }
 
 /**
- * Resolves when the member has not caught up within the timeout with the revision that the cluster had when that timeout began.
+ * Resolves when the member lags. Each check reads the cluster's revision and gives the member `timeoutMs` to reach it.
  */
 async function waitUntilMemberLags(
   position: WatchProgress,

@@ -68,8 +68,8 @@ export class ConsumerGroup {
 
   /** Returns the gap if the stream has dropped entries that the group had not read. */
   async findGap(): Promise<EventGap | undefined> {
-    // Read both in one transaction. Otherwise an entry that another consumer takes in between would look
-    // lost.
+    // Read the state of the stream and of the group in one transaction. Otherwise an entry that another consumer takes
+    // in between would look lost.
     const transaction = this.#client.multi().xinfo('STREAM', this.#stream).xinfo('GROUPS', this.#stream);
     const [info, groups] = (await this.#awaitReplyUnlessAborted(unwrapReplies(transaction.exec()))) as [
       unknown[],
@@ -91,7 +91,7 @@ export class ConsumerGroup {
     return entry && { id: entry[0], fields: entry[1] ?? undefined, deliveries: 1 };
   }
 
-  /** Reads the next entry after `after` that was delivered to this consumer in an earlier run. */
+  /** Reads the next pending entry that was delivered to this consumer in an earlier run and has an id greater than `after`. */
   async readOwnPending(after: string): Promise<Delivered | undefined> {
     const command = ['GROUP', this.#group, this.#consumer, 'COUNT', 1] as const;
     const entry = await this.#readFirstEntry(

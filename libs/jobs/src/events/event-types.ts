@@ -102,7 +102,7 @@ export const eventSchemas = {
     request: uuid,
     cluster: clusterName,
     error: failure,
-    /** The id of its job in the queue `requests`. */
+    /** The id of the request's job in the `requests` queue. */
     job: z.string().optional(),
   }),
   'cluster.unreachable': z.object({ cluster: clusterName, store: storeName, error: failure }),
@@ -134,8 +134,8 @@ export const eventSchemas = {
     wasOverdue: z.boolean(),
   }),
   /**
-   * The change log after revision `after` is incomplete or differs from etcd, as explained in `reason`. A
-   * full snapshot is taken. Changes that it does not contain are lost.
+   * The change log after revision `after` is incomplete or differs from etcd, as explained in `reason`. A full snapshot
+   * is taken as a result. Changes that the snapshot does not contain are lost.
    */
   'cluster.gap': z.object({
     cluster: clusterName,
@@ -247,7 +247,7 @@ export const eventSchemas = {
     prefix: z.string().optional(),
     /** The name of the API key, or of the person who signed in. */
     requestedBy: z.string(),
-    /** What the requester stated that the ticket is for. */
+    /** The purpose of the ticket, as stated by the requester. */
     purpose: z.string().optional(),
     /** Who approved the restore, as the requester stated it. */
     approvedBy: z.string().optional(),
@@ -301,8 +301,8 @@ export const eventSchemas = {
     ),
   }),
   /**
-   * A problem has opened, or its severity has risen. It is sent directly to the webhooks that list it, so that it needs no Redis, and is
-   * never in the stream.
+   * A problem has opened, or its severity has risen. This event is sent directly to the webhooks that list its type, so
+   * that delivery does not depend on Redis. It never appears in the event stream.
    */
   'problem.opened': incident,
   /** The problem of an earlier `problem.opened` is no longer open. */

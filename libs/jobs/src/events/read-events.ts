@@ -129,7 +129,8 @@ async function readNextBatch(
     const info = await readStreamInfo(client, stream);
     return { entries: [], after: info?.lastGenerated ?? STREAM_START, gap: undefined };
   }
-  // Read both in one transaction. Otherwise entries trimmed in between would be lost without a gap report.
+  // Read the entries and the state of the stream in one transaction. Otherwise entries trimmed in between would be lost
+  // without a gap report.
   const replies = await client
     .multi()
     .xinfo('STREAM', stream)

@@ -40,7 +40,7 @@ export function openQueue<Name extends QueueName>(
     prefix: redis.prefix,
     defaultJobOptions: buildDefaultJobOptions(kind),
     ...(options.telemetry === undefined ? {} : { telemetry: options.telemetry }),
-    // The ready and version checks would block while Redis is unavailable.
+    // Skip the ready and version checks for a `failFast` handle, because they would block while Redis is unavailable.
     ...(redis.failFast ? { skipWaitingForReady: true, skipVersionCheck: true } : {}),
   });
   queue.on('error', (error) => options.onError?.(toRedisError(error) ?? error));

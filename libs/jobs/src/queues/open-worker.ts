@@ -134,7 +134,10 @@ async function postponeJob(job: Job, token: string | undefined): Promise<void> {
   }
 }
 
-/** BullMQ renews locks with SET, which a full Redis rejects. It accepts PEXPIRE, so running jobs need not start again. */
+/**
+ * BullMQ renews locks with SET, which a full Redis rejects. This function extends them with PEXPIRE, which a full Redis
+ * accepts, so that running jobs need not start again.
+ */
 function keepLocksWhenRedisIsFull({ client }: RedisHandle, worker: Worker, lockDurationMs: number): void {
   for (const job of runningJobs.get(worker)?.keys() ?? [])
     client.pexpire(`${worker.toKey(job)}:lock`, lockDurationMs).catch(() => undefined);

@@ -11,7 +11,7 @@ export interface QueueDepth {
   /** Jobs that are delayed by a back-off or by a schedule's jitter. */
   readonly delayed: number;
   readonly waitingChildren: number;
-  /** Failed jobs that are still retained. The same applies to `completed`. */
+  /** The number of failed jobs that are still retained. `completed` also counts only retained jobs. */
   readonly failed: number;
   readonly completed: number;
   /** How long the next job has been waiting since it became due, or 0 if no job is waiting. */
@@ -108,7 +108,7 @@ export async function findUnservedQueues(
     const ids = await listActiveJobIds();
     const workerActivityKeys = [buildQueueKey('limiter'), ...ids.map((id) => buildQueueKey(`${id}:lock`))];
     if ((await orRedisError(client.exists(workerActivityKeys))) > 0) continue;
-    // A busy worker may have finished those jobs, and released their locks, since they were listed.
+    // List the active jobs again, because a busy worker may have finished them and released their locks since the first listing.
     if ((await listActiveJobIds()).join() === ids.join()) unservedQueues.push(queue);
   }
   return unservedQueues;

@@ -59,7 +59,7 @@ export const RECEIVER_OUTAGE_MS = 24 * 60 * MINUTE_MS;
 const WEBHOOK_BACK_OFF: BackOff = { firstMs: 5000, mostMs: 4 * 60 * MINUTE_MS };
 
 export const QUEUE_POLICIES: Readonly<Record<QueueKind, QueuePolicy>> = {
-  // These jobs are quick and depend only on Redis: they look up the cluster and add one job.
+  // Request jobs are quick and depend only on Redis: they look up the cluster and add one job.
   requests: {
     ...LOCKS,
     concurrency: 10,
@@ -80,7 +80,7 @@ export const QUEUE_POLICIES: Readonly<Record<QueueKind, QueuePolicy>> = {
     keepFailed: { count: 10_000, ageSeconds: 30 * DAY },
     throttling: 'never',
   },
-  // These jobs depend only on the worker, so a repeated failure is probably permanent.
+  // Chunk jobs depend only on the worker, so a repeated failure is probably permanent.
   chunks: {
     ...LOCKS,
     concurrency: 2,

@@ -150,7 +150,8 @@ function reconnectDelayMs(attempt: number, maxBaseDelayMs: number): number {
 function attachErrorListener(client: Redis, onError: ConnectRedisOptions['onError']): Redis {
   // Without a listener ioredis prints errors itself.
   client.on('error', (error: Error) => {
-    // A failed AUTH command contains the password, and callers receive this same error object.
+    // Remove the command from the error, because a failed AUTH command contains the password and callers receive this
+    // same error object.
     if ('command' in error) delete error.command;
     onError?.(toRedisError(error) ?? error);
   });
@@ -159,7 +160,7 @@ function attachErrorListener(client: Redis, onError: ConnectRedisOptions['onErro
 
 async function closeClient(client: Redis): Promise<void> {
   if (client.status === 'ready') {
-    // A frozen Redis never answers QUIT.
+    // Disconnect after a timeout, because a frozen Redis never answers QUIT.
     const timer = setTimeout(() => disconnect(client), QUIT_TIMEOUT_MS);
     await client.quit().catch(() => undefined);
     clearTimeout(timer);

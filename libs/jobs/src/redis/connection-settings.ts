@@ -6,7 +6,7 @@ export type RedisTls = Pick<ConnectionOptions, 'ca' | 'cert' | 'key' | 'serverna
 
 /** The settings that can change while a client exists. */
 export interface ConnectionSettings {
-  /** Never throws. */
+  /** Returns the current credentials. It never throws. */
   readonly credentials: () => RedisCredentials;
   /** Undefined without TLS. */
   readonly tls: (() => RedisTls) | undefined;

@@ -15,7 +15,8 @@ const REDIS_FULL = /^(OOM |MISCONF )|OOM command not allowed|MISCONF /;
  */
 export function toRedisError(error: unknown): JobsError | undefined {
   if (error instanceof JobsError) return error.code.startsWith('redis.') ? error : undefined;
-  // Errors from etcd or a store can contain the same socket messages.
+  // Leave the product's own errors alone, because errors from etcd or a store can contain the same socket messages as
+  // Redis errors.
   if (isKlosetError(error) || !hasMessage(error)) return undefined;
   const firstError = unwrapFirstError(error);
   const { message } = hasMessage(firstError) ? firstError : error;

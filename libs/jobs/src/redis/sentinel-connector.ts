@@ -5,7 +5,7 @@ import { type ConnectionSettings, readOnEachConnection } from './connection-sett
 import { toRedisError } from './redis-errors.ts';
 import { type RedisUrl } from './redis-url.ts';
 
-/** A Sentinel that takes longer is skipped. */
+/** A Sentinel that does not answer within this time is skipped. */
 const SENTINEL_TIMEOUT_MS = 2000;
 
 /** Returns the ioredis options that find the master through Sentinel, and follow its failovers. */

@@ -198,8 +198,7 @@ export class Staging {
   }
 
   /**
-   * Stages the encrypted draft that the commit step needs. This never waits for space, because commits are
-   * what frees it.
+   * Stages the encrypted draft that the commit step needs. This never waits for space, because space is freed by commits.
    */
   async putDraft(ref: AttemptRef, store: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void> {
     if (bytes.length > MAX_DRAFT_BYTES) {

@@ -13,7 +13,7 @@ interface StoredKeys {
   readonly macs: string;
 }
 
-/** This must be shorter than the socket timeout in connect-redis.ts. */
+/** How long one read blocks on the stream. It must be shorter than the socket timeout in connect-redis.ts. */
 const BLOCK_MS = 5000;
 const AFTER_ERROR_MS = 200;
 

@@ -18,7 +18,7 @@ export interface DailySizes extends z.infer<typeof sizes> {
   readonly day: string;
 }
 
-/** Two years. */
+/** The size history is kept for two years. */
 const MAX_DAYS = 731;
 
 export async function recordDailySizes(

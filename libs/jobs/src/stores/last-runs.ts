@@ -36,7 +36,7 @@ const schemas = {
   backup: z.object({ cluster: z.string(), backup: z.string(), at: z.string(), error: failure }),
   /** The position of continuous backup: all changes up to `revision` and the time `until` are stored. */
   followed: z.object({ cluster: z.string(), revision: z.number(), until: z.string() }),
-  /** The last mass deletion of a cluster, and those that were found together with it. */
+  /** The last mass deletion of a cluster. `earlier` lists the earlier mass deletions that were detected at the same time. */
   deletion: massDeletionSchema.extend({
     cluster: z.string(),
     earlier: z.array(massDeletionSchema).optional(),

@@ -20,7 +20,10 @@ export interface ObjectCache {
   forget(name: string): Promise<void>;
 }
 
-/** The metadata that every backup reads. Chunks are much larger, and backups never read them. */
+/**
+ * The cached object kinds, which are the metadata that every backup reads. Chunks are not cached, because they are much
+ * larger and backups never read them.
+ */
 const CACHED_KINDS: ReadonlySet<ObjectKind> = new Set<ObjectKind>([
   'table',
   'snapshot',
@@ -223,7 +226,7 @@ async function* scanEntriesAndDeleteStaleTemps(folder: string): AsyncGenerator<C
       const name = path.relative(root, file).split(path.sep).join('/');
       const nameWithoutTempSuffix = name.replace(/\.[0-9a-f]{12}\.tmp$/, '');
       if (!isCacheable(nameWithoutTempSuffix)) continue;
-      // Another process may have removed it since.
+      // Another process may have removed the file since the folder was listed.
       const info = await lstat(file).catch(() => undefined);
       if (info === undefined) continue;
       if (nameWithoutTempSuffix === name) yield { file, size: info.size, usedMs: info.mtimeMs };

@@ -42,8 +42,8 @@ export function getSnapshotRevisionSpan({
 /**
  * @param segments of one timeline
  * @param snapshots the revision range that each snapshot of that timeline contains
- * @param isNewestTimeline whether it has the cluster's latest snapshot. Retention deletes the start of the change log, but never the
- *   part after that snapshot.
+ * @param isNewestTimeline whether the timeline has the cluster's latest snapshot. Retention deletes the start of the
+ *   change log, but never the part after that snapshot.
  */
 export function findHoles<Segment extends LinkedSegment>(
   segments: readonly Segment[],

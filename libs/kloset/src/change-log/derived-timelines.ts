@@ -19,7 +19,7 @@ export interface TimelineDraft {
   readonly segments: SegmentOutline[];
 }
 
-/** Segments of which each starts where the one before it ends. */
+/** Consecutive segments: each one starts where the previous one ends. */
 type Run = SegmentOutline[];
 
 /** The state kept for one etcd cluster id while its snapshots and segments are processed in time order. */
@@ -98,7 +98,8 @@ function groupConsecutiveSegments(segments: readonly SegmentOutline[]): Run[] {
     run.push(segment);
     if (retraction === undefined) runsByEnd.set(`${etcdCluster} ${to}`, run);
   }
-  // A clock that was ahead for a while sorts some segments after their successors. The order of arrival in the store shows that.
+  // If a clock was ahead for a while, some segments sort after their successors. Use the order of arrival in the store
+  // to reconnect their runs.
   for (const run of runs) {
     const firstSegment = run[0];
     const predecessor =

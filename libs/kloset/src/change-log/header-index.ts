@@ -45,7 +45,8 @@ const entrySchema = z.object({
       arrived: count.optional(),
       offset: count,
       size: count,
-      // These long fields are checked less strictly than in a header, because that would take most of the time.
+      // These long fields are checked less strictly than in a header, because full validation would dominate the time
+      // to read an index.
       head: headerSchema.extend({
         writeTimes: z.string().optional(),
         rowCrcs: z.string().optional(),
@@ -102,7 +103,7 @@ export function toIndexEntry(
     .map(({ id, epoch, arrived, rows, digest, readActivity, ...fields }) => ({
       id,
       epoch,
-      // For a single segment, the listing has the time of arrival.
+      // Omit the arrival time if the object holds a single segment, because the listing provides it.
       arrived: rows.object.endsWith(id) ? undefined : +arrived,
       offset: rows.offset,
       size: rows.size,
@@ -244,7 +245,7 @@ export function withoutSupersededIndexes(listed: readonly ListedSegment[]): List
   return currentIndexes;
 }
 
-/** Reads the current indexes among the listed ones. In place of an unusable one, it reads those that it superseded. */
+/** Reads the current indexes among the listed ones. If an index is unusable, the indexes that it superseded are read instead. */
 export async function readCurrentIndexes(
   cluster: Cluster,
   listed: readonly ListedSegment[],

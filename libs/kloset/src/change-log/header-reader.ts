@@ -10,7 +10,7 @@ import { digestIndexEntry, decodeIndexEntry, type HeaderIndex, toIndexEntry } fr
 import { type ListedSegment } from './list-change-log.ts';
 import { type ObjectHeaders, readObjectHeaders } from './object-headers.ts';
 
-/** The requests are small, so latency dominates their time. */
+/** The number of concurrent header reads. The requests are small, so latency dominates their time. */
 export const HEADER_READS_AT_ONCE = 32;
 
 export type ReadHeaders = (object: ListedSegment) => Promise<ObjectHeaders>;
@@ -58,7 +58,7 @@ export function createHeaderReader(
   };
 }
 
-/** No restore uses the activity counts, and parsing those of an index takes long. */
+/** The digest omits the activity counts, because no restore uses them and parsing them from an index is slow. */
 function digestWithoutActivity({ object, epoch, headers }: ObjectHeaders): string {
   const strippedHeaders = headers.map((header) => ({
     ...header,

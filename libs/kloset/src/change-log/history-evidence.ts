@@ -55,7 +55,7 @@ export function getLastWriteTime({
   receivedMs,
   arrived,
 }: Pick<SegmentOutline, 'receivedMs' | 'arrived'>): Date {
-  // Some stores report whole seconds.
+  // Allow one second of tolerance, because some stores report arrival times in whole seconds.
   return new Date(receivedMs > arrived.getTime() + 1000 ? arrived : receivedMs);
 }
 

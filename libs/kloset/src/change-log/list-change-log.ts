@@ -101,13 +101,16 @@ export async function listSegmentObjects(
   return (await listChangeLog(cluster, sinceMs, signal)).objects;
 }
 
-/** Like {@link listSegmentObjects}. It also returns the series that may have segments since that time. */
+/**
+ * Like {@link listSegmentObjects}. It also returns the series (folders of recent segments) that may have segments since
+ * `sinceMs`.
+ */
 export async function listChangeLog(
   cluster: Place,
   sinceMs: number,
   signal: AbortSignal | undefined,
 ): Promise<{ readonly objects: readonly ListedSegment[]; readonly series: readonly string[] }> {
-  // The recent segments are listed last. A roll-up that is written in between then hides nothing.
+  // List the recent segments last, so that a roll-up written between the two listings cannot hide any segment.
   const ordinaryObjects = await listSegmentAndMergedObjects(cluster, sinceMs - SERIES_MS, signal);
   const series = (await listRecentSegmentSeries(cluster, signal)).filter(
     (each) => +parseIdTime(each) + SERIES_MS > sinceMs,
@@ -154,7 +157,7 @@ async function listSegmentAndMergedObjects(
     memo?.set(key, { after: afterId, listedAtMs, objects } satisfies EarlierListing);
     return objects;
   }
-  // This host's clock may be ahead of the follower's.
+  // Start the new listing before the newest known object, because this host's clock may be ahead of the follower's.
   const newestObject = earlierListing.objects.at(-1);
   const relistSinceMs =
     newestObject === undefined

@@ -18,7 +18,7 @@ import { type SegmentActivity, type SegmentDescription } from './segment-schema.
 import { type StoredSegment } from './segment.ts';
 
 export interface MassDeletionPolicy {
-  /** Both thresholds must be reached within five minutes. */
+  /** The minimum number of deleted keys. Both this threshold and the percentage threshold must be reached within five minutes. */
   readonly minKeys: number;
   readonly minPercent: number;
   /** Namespaces whose deletion, and that of their objects, is routine. `*` matches any characters. */
@@ -30,7 +30,7 @@ export interface MassDeletionPolicy {
 export const DEFAULT_MASS_DELETION_THRESHOLDS = { minKeys: 20, minPercent: 2 } as const;
 
 export interface MassDeletion {
-  /** The start of its first minute, and the end of its last minute. */
+  /** The start of the mass deletion's first minute. The period lasts until the end of its last minute. */
   readonly since: Date;
   readonly until: Date;
   /** The number of deleted keys, without routine kinds. */

@@ -5,7 +5,10 @@ import { toSegmentOutline, type SegmentOutline, SKEW_MS } from './segment-header
 import { readHeadersOfObject } from './object-headers.ts';
 import { listSegmentObjects } from './list-change-log.ts';
 
-/** Several followers may store the same revisions, so the newest object alone may not end the change log. */
+/**
+ * How many of the newest objects are read. Several followers may store the same revisions, so the newest object does
+ * not always hold the end of the change log.
+ */
 const NEWEST_OBJECTS_READ = 3;
 
 /**
@@ -20,10 +23,12 @@ export async function readNewestSegments(
   signal: AbortSignal | undefined,
 ): Promise<readonly SegmentOutline[]> {
   const sinceMs = Math.min(since.getTime(), Date.now()) - SKEW_MS;
-  // Credentials that were issued before continuous backup was set up may not list this prefix.
+  // Treat a denied listing as empty, because credentials that were issued before continuous backup was set up may lack
+  // permission to list the change log.
   const listedObjects =
     (await ignoreObjectError(listSegmentObjects(cluster, { sinceMs, signal }), signal)) ?? [];
-  // A wrong clock makes an id misleading, and a store outage or a copy makes the time of arrival misleading.
+  // Select the newest objects both by id and by arrival time. A wrong clock makes the id misleading, while a store
+  // outage or a copy makes the arrival time misleading.
   const objectsByArrival = listedObjects.toSorted((a, b) => +a.modified - +b.modified);
   const newestObjects = new Set([
     ...listedObjects.slice(-NEWEST_OBJECTS_READ),

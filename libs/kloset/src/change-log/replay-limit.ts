@@ -22,13 +22,13 @@ export function isExtraBaseSnapshot({
   return labels?.[EXTRA_BASE_LABEL] !== undefined;
 }
 
-/** A replay of this size takes less time than the start of the program. */
+/** The lowest replay limit. A replay of this size takes less time than starting the program. */
 export const MIN_REPLAY_LIMIT_BYTES = 16 * 1024 * 1024;
 /** The maximum size of a replay, as a fraction of its base snapshot's size. */
 const MAX_REPLAY_SHARE = 1 / 5;
-/** Besides its bytes, each row takes about as long to restore as this many bytes. */
+/** The fixed cost of restoring one row, expressed as the number of bytes that take about as long to restore. */
 const ROW_OVERHEAD_BYTES = 500;
-/** Estimates the size of a segment that does not record it. */
+/** The compression ratio that is assumed for a segment that does not record its uncompressed size. */
 const USUAL_COMPRESSION_RATIO = 6;
 
 /**

@@ -100,7 +100,8 @@ export async function readSegmentOutlines(
   signal?: AbortSignal,
   onSkipped?: (object: SkippedObject) => void,
 ): Promise<readonly SegmentOutline[]> {
-  // A time in the future came from a wrong clock, and says nothing about where the segments are.
+  // If `since` is in the future, read the whole change log, because that time came from a wrong clock and cannot locate
+  // the segments.
   const sinceMs = since.getTime() > Date.now() + SKEW_MS ? 1 : Math.max(1, since.getTime() - SKEW_MS);
   const outlines: SegmentOutline[] = [];
   for await (const headers of readSegmentHeadersByHour(cluster, new Date(sinceMs), signal, onSkipped))
@@ -109,7 +110,8 @@ export async function readSegmentOutlines(
 }
 
 /**
- * Returns the time from which segments are needed to restore every point of a recovery window: that of the last snapshot before it.
+ * Returns the time from which segments are needed to restore every point of a recovery window. This is the time of the
+ * last snapshot before the window.
  *
  * @param snapshotTimes of the possible base snapshots, oldest first
  * @returns milliseconds since 1970

@@ -59,7 +59,8 @@ export async function* readSegmentHeadersByHour(
   onSkipped: (object: SkippedObject) => void = () => undefined,
 ): AsyncGenerator<readonly StoredSegment[]> {
   const sinceMs = since.getTime();
-  // Credentials that were issued before continuous backup was set up may not list this prefix.
+  // Treat a denied listing as empty, because credentials that were issued before continuous backup was set up may lack
+  // permission to list the change log.
   const { objects: listedObjects = [], series = [] } =
     (await ignoreObjectError(listChangeLog(cluster, sinceMs, signal), signal)) ?? {};
   const [indexes, corruptDigests] = await Promise.all([
@@ -121,7 +122,8 @@ export async function readHeadersByObject(
       source,
       signal,
     );
-    // A key that lacks an epoch does not see the segments of that epoch, and must not hide them from other readers.
+    // Leave out objects from an epoch that this key lacks. The key cannot read their segments, and must not hide those
+    // segments from other readers.
     allHeaders.push(
       ...foundHeaders.filter(
         ({ object, epoch }) =>

@@ -17,7 +17,7 @@ import { readObject, withMemoryBudget } from '../store/read-object.ts';
 import { type ListedSegment, listSegmentObjects } from './list-change-log.ts';
 import { findMemoizedObject, readObjectIntoMemo } from '../store/read-memo.ts';
 
-/** The requests are small, so latency dominates their time. */
+/** The number of concurrent reads. The requests are small, so latency dominates their time. */
 const AT_ONCE = 8;
 /** How much of an object is read first. This nearly always includes all headers. */
 const FIRST_BYTES = { single: 16 * 1024, joined: 32 * 1024, recent: 64 * 1024 };

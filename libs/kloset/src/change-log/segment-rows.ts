@@ -20,7 +20,7 @@ import { readObjectIntoMemo } from '../store/read-memo.ts';
 
 /** Adjacent segments are read with one request of up to this size. */
 const TOGETHER_BYTES = 2 * 1024 * 1024;
-/** The requests are small, so latency dominates their time. */
+/** How many runs of adjacent segments are read concurrently. The requests are small, so latency dominates their time. */
 const RUNS_AT_ONCE = 16;
 const READS_AT_ONCE = 8;
 

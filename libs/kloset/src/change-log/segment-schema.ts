@@ -21,7 +21,7 @@ const activitySchema = z.object({
   firstUpdate: revision.optional(),
   /** The deletions by namespace, except for routine kinds. For the kind `namespaces`, these are the removed namespaces. */
   namespaces: z.array(z.tuple([z.string(), count])).optional(),
-  /** For the kind `namespaces`: those that were written in the phase Terminating. */
+  /** For the kind `namespaces`: the namespaces that were written in the phase Terminating. */
   terminating: z.array(z.string()).optional(),
 });
 
@@ -48,19 +48,31 @@ export const descriptionSchema = z.object({
   beforeLaterRows: crc.optional(),
   /** The id of the segment that this one continues. It is absent if the follower started from a snapshot. */
   previous: z.string().optional(),
-  /** Since when the follower has watched without interruption. This and the next three times are in milliseconds, by the store's clock. */
+  /** Since when the follower has watched without interruption. The time is in milliseconds, by the store's clock. */
   connectedAt: count.optional(),
-  /** The last time at which etcd showed that this segment was part of its history. */
+  /** The last time at which etcd showed that this segment was part of its history, in milliseconds by the store's clock. */
   seenAt: count.optional(),
-  /** At this time, etcd had no revision after `to`. A segment without rows records only that, as a heartbeat. */
+  /**
+   * A time at which etcd had no revision after `to`, in milliseconds by the store's clock. A segment without rows
+   * records only this time, as a heartbeat.
+   */
   upToDateAt: count.optional(),
-  /** A running follower stores its next segment by this time. It is absent in the last segment of a follower that was stopped. */
+  /**
+   * A running follower stores its next segment by this time, in milliseconds by the store's clock. It is absent in the
+   * last segment of a follower that was stopped.
+   */
   nextRecordBy: count.optional(),
   /** A pair of the cluster's revision and the revision up to which etcd had compacted at that time. */
   compacted: z.tuple([revision, revision]).optional(),
-  /** Retracts what other segments hold between these two revisions, because etcd had different data. Such a segment has no rows. */
+  /**
+   * Retracts what other segments hold between these two revisions, because etcd had different data. A segment with this
+   * field has no rows.
+   */
   missed: z.tuple([revision, revision]).optional(),
-  /** A repair found no copy of the revisions greater than the first number and up to the second. Such a segment has no rows. */
+  /**
+   * A repair found no copy of the revisions greater than the first number and up to the second. A segment with this
+   * field has no rows.
+   */
   lost: z.tuple([revision, revision]).optional(),
   /** etcd's own hashes, against which restore points are verified. */
   hashes: z.array(hashSchema).optional(),

@@ -86,7 +86,8 @@ export class SegmentWriter {
         ? openBatch
         : { series: openBatch.series, number: openBatch.number + 1, members: [] };
     const fullBatchRollUpId = fullBatch && buildRollUpId(fullBatch, !fitsCurrentSeries);
-    // A prune deletes the recent segments, so a batch names the roll-up before it as its predecessor.
+    // A new batch names the previous batch's roll-up as its predecessor, because a prune deletes the recent segments
+    // that the roll-up replaces.
     const description =
       fullBatch !== undefined && isLastSegmentOfBatch(fullBatch, content.description.previous)
         ? { ...content.description, previous: fullBatchRollUpId }

@@ -158,8 +158,8 @@ function listRowChecksums({ bytes, lengths }: RawRows): number[][] {
 }
 
 /**
- * A segment with more revisions than this omits `rowCrcs` to keep its header small, if it has write times. Those then
- * reveal a rollback instead.
+ * A segment with more revisions than this omits `rowCrcs` to keep its header small, if it has write times. A rollback
+ * is then detected from the write times instead.
  */
 const MAX_ROW_CRCS = 256;
 

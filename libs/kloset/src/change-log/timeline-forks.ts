@@ -39,10 +39,13 @@ export interface Branch {
 }
 
 class PieceList {
-  /** In the order of their observation. */
+  /** The snapshots and segments, ordered by the time at which they were observed. */
   readonly pieces: HistoryPiece[] = [];
   readonly undone: SegmentOutline[] = [];
-  /** For each piece, the highest revision up to it. It ends the search for overlapping pieces. */
+  /**
+   * For each snapshot or segment in `pieces`, the highest revision up to that position. The search for overlapping
+   * pieces uses it to stop early.
+   */
   readonly #highest: number[] = [];
 
   add(piece: HistoryPiece): this {
@@ -102,12 +105,14 @@ export async function splitTimelineIntoBranches(
         );
     const conflicts = [...earlierPieces, ...uncomparedSnapshots].filter((each) => contradicts(each, piece));
     if (conflicts.length > 0) return conflicts;
-    // The follower of version 0.2 did not compare etcd with the snapshots that were taken while it was disconnected.
+    // Compare a segment from version 0.2 with the earlier snapshots here, because that version's follower did not
+    // compare etcd with snapshots taken while it was disconnected.
     if (isSegment(piece))
       return piece.connectedAt === undefined
         ? findSnapshotsDivergingFromSegment(cluster, earlierPieces, piece, signal)
         : [];
-    // If a later segment continues a segment, only the later one is compared. Version 0.2 compared snapshots without recording it.
+    // Skip a segment that a later segment continues, because only the later one needs comparing. If version 0.2 took
+    // this snapshot, skip earlier snapshots too, because it compared them without recording that.
     const uncomparedPieces = earlierPieces.filter(
       (each) =>
         getLastRevision(each) > linkedRevision &&
@@ -128,7 +133,8 @@ export async function splitTimelineIntoBranches(
     );
   };
 
-  // The pieces are ordered by a lower bound of their time, so the last one of a list need not be the one that reaches furthest.
+  // Check each candidate branch for conflicts too. Its snapshots and segments are ordered by a lower bound of their
+  // time, so the last one may not have the highest revision.
   const findBranchContinuedByPiece = async (
     older: readonly PieceList[],
     piece: HistoryPiece,
@@ -149,7 +155,8 @@ export async function splitTimelineIntoBranches(
       branches.push(...branches.splice(branches.indexOf(continuedBranch.add(piece)), 1));
     else if (!isSegment(piece)) branches.push(new PieceList().add(piece));
     else {
-      // Two followers store the same revisions, and the search for conflicts stops at the first of them.
+      // `conflicts` may be incomplete: if two followers stored the same revisions, the search for conflicts stops at
+      // the first copy.
       const undonePieces = currentBranch.extract(
         (each) =>
           conflicts.includes(each) ||
@@ -230,7 +237,7 @@ function contradicts(earlier: HistoryPiece, later: HistoryPiece): boolean {
 
 /** Returns the last time at which a piece shows the cluster below a revision. */
 function findLastTimeBelowRevision(piece: HistoryPiece, revision: number): number {
-  // Without a quorum, the source of a snapshot may be a member that is behind.
+  // Only a verified snapshot counts, because a snapshot taken without a quorum may come from a member that is behind.
   if (!isSegment(piece))
     return piece.proof === 'proven' && getLastRevision(piece) < revision ? getObservationTimeMs(piece) : 0;
   if (piece.to < revision && piece.upToDateAt !== undefined) return piece.upToDateAt;

@@ -59,13 +59,14 @@ export async function readTimelinesAndAllSegments(
   sinceMs = Infinity,
 ): Promise<StoredHistory> {
   if (snapshots.length === 0) return { timelines: [], segments: [], skipped: [] };
-  // An imported file may be dated by its import, so segments from long before that can have newer writes.
+  // If all snapshots are imported, read the whole change log. An imported file may carry the time of its import, so
+  // much older segments can have newer writes.
   const hasOnlyImports = snapshots.every(({ etcd }) => etcd.clusterId === undefined);
   const oldestMs = hasOnlyImports
     ? 0
     : snapshots.reduce((least, { time }) => Math.min(least, Date.parse(time)), sinceMs);
   const skippedObjects: SkippedObject[] = [];
-  // The oldest snapshot holds revisions from shortly before it was taken, and their times are in earlier segments.
+  // Start reading before the oldest snapshot, because the write times of its last revisions are in earlier segments.
   const segments = await readSegmentOutlines(
     cluster,
     new Date(Math.max(1, oldestMs - 2 * SKEW_MS)),

@@ -53,7 +53,7 @@ export async function checkChangeLog(
   }
   const deletedSegments = new Set(listDeletedSegments(id, check.removed));
   const allObjects = sortUniqueById([...existingObjects, ...deletedSegments]);
-  // Damage notes do not name change-log objects, so a repair reads them all.
+  // Damage notes do not name change-log objects, so a repair reads every change-log object.
   const readsAll =
     options.reads === 'noted' ||
     (allObjects.length > 0 && (await partialCheckSuspectsHole(check, snapshots)));
@@ -140,7 +140,10 @@ function toCheckedSegment(header: CheckedSegment): CheckedSegment {
   return { id, etcdCluster, timeline, after, to, previous, connectedAt, missed, lost, digest };
 }
 
-/** The headers of a damaged object are often readable, and so are the rows of most segments in a merged one. */
+/**
+ * Reads what remains of damaged objects. Their headers are often readable, and so are the rows of most segments in a
+ * merged object.
+ */
 async function readSegmentsOfDamagedObjects(
   cluster: Cluster,
   objects: readonly ListedSegment[],
@@ -163,7 +166,7 @@ async function reportHolesAndGaps(
 ): Promise<void> {
   const { id, cluster, report, options } = check;
   const holes = findClusterHoles(segments, snapshots).filter(({ isAcknowledged }) => !isAcknowledged);
-  // A prune may have deleted or merged objects while they were read.
+  // List the objects again before reporting a hole, because a prune may have deleted or merged some while they were read.
   const currentObjects =
     holes.length === 0 ? listed : await listAllChangeLogObjects(cluster!, options.signal);
   const existingSegmentIds = new Set(currentObjects.map((each) => getSegmentId(each.id)));

@@ -206,7 +206,7 @@ async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamag
   await checkSmallObjects(check, 'KLD', deletionLists, () => undefined, MAX_DELETION_LIST_BYTES);
   const readsAll = options.reads === undefined || options.reads === 'all';
   for (const [kind, ids] of Object.entries(listing.markers) as [MarkerKind, readonly string[]][]) {
-    // Reports are numerous, and no snapshot depends on them.
+    // Only a full check reads the reports, because they are numerous and no snapshot depends on them.
     if (kind === 'report' && !readsAll) continue;
     const names = new Map(ids.map((each) => [each, markerName(id, kind, each)]));
     await checkSmallObjects(check, 'KLM', names, (each, bytes) => {

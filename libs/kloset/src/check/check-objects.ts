@@ -124,12 +124,12 @@ async function reportDamageAndFindOlderVersion(
 }
 
 /**
- * Returns the size of a needed object that the listing lacks. It is missing, or a concurrent backup wrote it
+ * Returns the size of a needed object that the listing lacks. Either the object is missing, or a concurrent backup wrote it
  * after the listing.
  */
 async function statSizeOrZero({ storage, options }: ClusterCheck, name: string): Promise<number> {
   const info = await storage.stat(name, { signal: options.signal });
-  // If it is missing, the following read reports that.
+  // If the object is missing, the subsequent read reports it.
   return info?.size ?? 0;
 }
 

@@ -143,7 +143,7 @@ export function decryptSummaryAndEffectiveMap(
     const isCompleteAgain =
       loss !== undefined &&
       measureLoss(summary, applyReplacementsToMap(originalMap, check.replacements), loss) === undefined;
-    // The objects that its `incomplete` marker names have been restored.
+    // The snapshot is complete again if the objects that its `incomplete` marker names have been restored.
     if (isCompleteAgain) check.incomplete.delete(snapshot);
     return { summary, map: getEffectiveMap(check, snapshot, originalMap) };
   });

@@ -28,7 +28,7 @@ import { type Survey } from './list-store-contents.ts';
 
 /** The result of checking the root files: `kloset.json`, the key files and the epoch announcements. */
 interface RootFilesResult {
-  /** Undefined when it cannot be read. */
+  /** The content of `kloset.json`, or undefined if it cannot be read. */
   readonly storeFile: StoreFile | undefined;
   /**
    * Returns the problems. Call it after all clusters are checked, because a lost root file affects every

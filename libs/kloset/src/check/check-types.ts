@@ -64,7 +64,7 @@ export type ProblemKind =
   | 'wrong-size'
   /** The object is needed but does not exist. */
   | 'missing'
-  /** The storage cannot read it. */
+  /** The storage cannot read the object. */
   | 'unreadable'
   /** The checksum is right, but the content violates the format. */
   | 'malformed'
@@ -81,7 +81,7 @@ export type ProblemKind =
   | 'other-cluster'
   /** The snapshot was made with retired keys and does not count as a backup. */
   | 'ended-keys'
-  /** It contradicts another object. */
+  /** The object contradicts another object. */
   | 'inconsistent'
   /** The snapshot's rows do not produce the hashes in its record. */
   | 'not-equal'
@@ -101,7 +101,7 @@ export interface CheckProblem {
   /** The folder id of its cluster. Undefined for a store-wide object. */
   readonly cluster: string | undefined;
   readonly problem: ProblemKind;
-  /** One or more sentences. */
+  /** A description of the problem in one or more sentences. */
   readonly message: string;
   /**
    * Ids of the affected snapshots, oldest first. They cannot be restored, or only from an older version of

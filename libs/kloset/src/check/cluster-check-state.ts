@@ -18,7 +18,7 @@ export interface ClusterCheck {
   readonly id: string;
   /** The cluster with its keys. Undefined if its objects cannot be decrypted. */
   readonly cluster: Cluster | undefined;
-  /** Includes the deleted objects that still have an older version. */
+  /** The cluster's objects, including deleted ones that still have an older version. */
   readonly listing: ClusterListing;
   /** Whether a chunk or table is to be read, by its digest. */
   readonly isDue: (digest: string) => boolean;

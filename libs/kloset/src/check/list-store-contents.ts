@@ -122,7 +122,7 @@ async function* listObjects(
   if (file !== undefined) yield file;
 }
 
-/** Adds the deleted records, configurations, pins and replacement markers that still have an older version to a listing. */
+/** Extends a listing with the deleted records, configurations, pins and replacement markers that still have an older version. */
 export function withDeletedObjects(
   listing: ClusterListing,
   clusterId: string,

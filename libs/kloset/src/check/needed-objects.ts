@@ -7,7 +7,7 @@ export interface NeededObjectIndex {
    * @returns the objects whose size differs from that in an older record
    */
   add(snapshot: string, needs: readonly NeededObject[]): NeededObject[];
-  /** Every needed object once. */
+  /** All needed objects, without duplicates. */
   readonly all: readonly NeededObject[];
   /** Returns a needed object, with the size from the first record that lists it. */
   get(kind: NeededObject['kind'], digest: string): NeededObject | undefined;

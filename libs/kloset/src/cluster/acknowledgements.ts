@@ -12,7 +12,10 @@ export async function readAcknowledgements(cluster: Cluster): Promise<string[]> 
   return listAcknowledgedTokens(await readMonitoringRecord(cluster, 'acknowledged'));
 }
 
-/** Closes problems for the command line and the services alike. @returns all acknowledged tokens @throws StorageError */
+/**
+ * Stores acknowledgement tokens, which closes their problems for both the command line and the services. @returns all
+ * acknowledged tokens @throws StorageError
+ */
 export async function storeAcknowledgements(cluster: Cluster, tokens: readonly string[]): Promise<string[]> {
   const addTokens = (record: unknown): object => ({
     tokens: [...new Set([...listAcknowledgedTokens(record), ...tokens])].slice(-MAX_TOKENS),
@@ -26,8 +29,8 @@ function listAcknowledgedTokens(record: unknown): string[] {
 }
 
 /**
- * Builds the acknowledgement token that confirms that the cluster name now refers to a different cluster than when this
- * snapshot was taken. The next backup honours it.
+ * Builds the acknowledgement token for a cluster name that has moved to a different cluster since this snapshot was
+ * taken. The next backup accepts the token as confirmation.
  */
 export function buildNewClusterConfirmationToken(snapshot: string): string {
   return `new-cluster/${snapshot}`;

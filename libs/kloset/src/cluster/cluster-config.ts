@@ -23,7 +23,7 @@ import { listWithinMemoryLimit, putObject, readObject } from '../store/read-obje
 
 interface ConfigObject {
   readonly name: string;
-  /** When it was written, RFC 3339. */
+  /** When the configuration was written, in RFC 3339 format. */
   readonly created: string;
   /**
    * How to reach the cluster and when to back it up. The services define this JSON; the store does not
@@ -65,7 +65,7 @@ export async function ensureClusterConfigObject(
     return;
   }
   if (!(await isClusterConfigObjectCorrupt(cluster, newestConfigNumber))) return;
-  // Another process may have repaired it or written a new definition since `configs` was listed.
+  // Another process may have repaired the configuration or written a new definition since `configs` was listed.
   const lastNumber = (await listClusterConfigNumbers(cluster)).at(-1) ?? newestConfigNumber;
   if (lastNumber !== newestConfigNumber && !(await isClusterConfigObjectCorrupt(cluster, lastNumber))) return;
   const previousDefinition = await readClusterDefinition(cluster);

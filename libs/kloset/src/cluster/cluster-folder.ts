@@ -163,13 +163,13 @@ export const MAX_RECORD_BYTES = 64 * 1024 * 1024;
 
 export const RECORD_BYTES: SizeRange = { usual: SMALL_BYTES, most: MAX_RECORD_BYTES };
 
-/** A deletion list names at most 100,000 objects. */
+/** The size limit for a deletion list, which names at most 100,000 objects. */
 export const MAX_DELETION_LIST_BYTES = 8 * 1024 * 1024;
 
 /** The size limit for a chunk when no record states its size. */
 export const MAX_CHUNK_OBJECT_BYTES = 1024 * 1024 * 1024;
 
-/** A full table has about 7 MB. */
+/** The size limit for a table. A full table has about 7 MB. */
 export const MAX_TABLE_BYTES = 64 * 1024 * 1024;
 
 /**

@@ -14,7 +14,10 @@ export type MonitoringTopic = 'acknowledged' | 'follower' | 'notified' | 'notifi
 
 const RECORD_BYTES = { usual: SMALL_BYTES, most: 16 * 1024 * 1024 };
 const DIGITS = 8;
-/** Keeping more than one lets a reader finish while a writer replaces the record. */
+/**
+ * The number of records that are kept per topic. Keeping more than one lets a reader finish while a writer replaces the
+ * record.
+ */
 const KEPT_RECORDS = 3;
 
 /**
@@ -94,13 +97,13 @@ async function createRecordIfAbsent(
   return (await store.storage.put(monitoringPrefix(folder) + id, parts)) === 'created';
 }
 
-/** @param ids those of the records before the new one */
+/** @param ids the ids of the records that precede the new one */
 async function deleteOldRecords({ store, id: folder }: Cluster, ids: readonly string[]): Promise<void> {
   try {
     for (const id of ids.slice(0, 1 - KEPT_RECORDS))
       await store.storage.delete(monitoringPrefix(folder) + id);
   } catch (error) {
-    // Writers may lack the permission to delete, and objects may be locked.
+    // Ignore storage errors, because writers may lack permission to delete and objects may be locked.
     if (!isStorageError(error)) throw error;
   }
 }

@@ -108,7 +108,7 @@ export async function removeRepairedFromDamageNotes(
       await cluster.store.storage.delete(damageNoteName(cluster.id, id));
       await cluster.store.cache?.forget(damageNoteName(cluster.id, id));
     } catch (error) {
-      // An outdated note only makes the next backup store some data again.
+      // Ignore object and storage errors, because an outdated note only makes the next backup store some data again.
       if (!isObjectError(error) && !isStorageError(error)) throw error;
     }
   }

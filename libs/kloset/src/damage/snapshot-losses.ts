@@ -39,7 +39,7 @@ export type Loss = Readonly<Omit<z.infer<typeof schema>, 'names'>> & {
   readonly names?: z.infer<typeof schema>['names'] | undefined;
 };
 
-/** These limits keep the marker small. A thousand real key names take about 60 kB. */
+/** The number of lost key names is limited to keep the marker small. A thousand real key names take about 60 kB. */
 const MAX_NAMES = 1000;
 const MAX_NAME_BYTES = 256 * 1024;
 const MAX_OBJECTS = 8000;

@@ -1,13 +1,14 @@
 /*
  * The ids of recent segments, roll-ups and header indexes. An object's id is its name below the cluster's change-log prefix.
  *
- * Both folders sort before every timestamp, so a listing of the ordinary segments skips them without any cost.
+ * The folders `0-recent/` and `0-index/` sort before every timestamp, so a listing of the ordinary segments skips them
+ * without any cost.
  */
 import { newTimestampedId, getSegmentId, getIdSuffix, parseIdTime, timestampPrefix } from './object-names.ts';
 
 export const RECENT_FOLDER = '0-recent/';
 export const INDEX_FOLDER = '0-index/';
-/** Sorts after both folders, and before all other ids. */
+/** A listing bound that sorts after the folders `0-recent/` and `0-index/`, and before all other ids. */
 export const BEFORE_ORDINARY_IDS = '0-z';
 
 /**
@@ -39,7 +40,7 @@ export function newRetractionId(now: Date): string {
   return timestampPrefix(id) + RETRACTION_DIGITS + getIdSuffix(id).slice(RETRACTION_DIGITS.length);
 }
 
-/** Whether an id has the form of a retraction's. One in 65,536 other segments has it by chance. */
+/** Whether an id looks like the id of a retraction. One in 65,536 other segment ids matches by chance. */
 export function isRetractionId(id: string): boolean {
   return getIdSuffix(id).startsWith(RETRACTION_DIGITS);
 }

@@ -29,7 +29,7 @@ export function parseJson(plaintext: Uint8Array): unknown {
  * Parses the JSON of an object and validates it against a schema.
  *
  * @param problem the error message, which follows the object's name
- * @throws KlosetStoreError `objectName.malformed`
+ * @throws KlosetStoreError `object.malformed`
  */
 export function parseJsonWithSchema<Schema extends z.ZodType>(
   schema: Schema,

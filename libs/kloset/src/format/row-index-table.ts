@@ -53,7 +53,7 @@ export interface TableSection {
 
 const VERSION = 1;
 
-/** A table holds at most this many rows, and each section has at least one. */
+/** The limit on a table's sections. It equals the limit on a table's rows, because each section has at least one row. */
 const MAX_SECTIONS = 262_144;
 
 export function encodeTable(sections: readonly TableSection[]): Uint8Array[] {

@@ -6,7 +6,7 @@ export interface NeededObject {
   readonly kind: 'chunk' | 'table';
   /** The object's SHA-256 in hex, which is also its name. */
   readonly digest: string;
-  /** Bytes. */
+  /** The object's size in bytes. */
   readonly size: number;
 }
 

@@ -116,7 +116,10 @@ export const summarySchema = z.object({
    * `latest` must then choose between the clusters.
    */
   insteadOf: z.string().optional(),
-  /** The last snapshot that another cluster stored under this name in the week before. Nothing shows which cluster was the right one. */
+  /**
+   * The last snapshot that another cluster stored under this name in the week before this snapshot. Nothing shows which
+   * cluster was the right one.
+   */
   contestedBy: z.string().optional(),
   /** The original store and snapshot, for a copy that was re-encrypted with other keys. */
   copiedFrom: z.object({ store: z.string(), snapshot: z.string() }).optional(),

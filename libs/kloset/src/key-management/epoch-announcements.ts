@@ -32,7 +32,7 @@ interface AnnouncementFields {
 }
 
 export interface Announcement extends AnnouncementFields {
-  /** Whether an owner of the previous epoch signed it. */
+  /** Whether an owner of the previous epoch signed the announcement. */
   readonly isByOwner: boolean;
 }
 
@@ -183,8 +183,8 @@ export async function hasNoConflictingAnnouncement(
 /**
  * Checks whether the announcement of an epoch names other keys than `bundle` has.
  *
- * @returns `owner` if it does and an owner signed it, `unverified` if it does and may be forged, and otherwise
- * undefined
+ * @returns `owner` if the keys differ and an owner signed the announcement, `unverified` if they differ and the
+ *   announcement may be forged, and otherwise undefined
  */
 async function findAnnouncementMismatch(
   store: Store,
@@ -200,7 +200,7 @@ async function findAnnouncementMismatch(
 
 /**
  * Verifies a bundle against the announcements. A former owner can encrypt forged master keys for the current
- * owners, and they would match the store id. They cannot match the announced epochs.
+ * owners, and those keys would match the store id, but not the announced epochs.
  *
  * @param file the key file that contained the bundle, for the error message
  * @param trustedSigner `owner` ignores announcements without an owner's signature. The default accepts them,

@@ -26,7 +26,7 @@ import { type Store } from '../store/store.ts';
 /** Key files are small. A larger object is not a key file and is not read. */
 const MAX_KEY_FILE_BYTES = 1024 * 1024;
 
-/** The limit for all key files together. It is enough for thousands of owners. */
+/** The size limit for all key files of a store together. It is enough for thousands of owners. */
 const MAX_KEY_FILES_BYTES = 16 * 1024 * 1024;
 
 const READ_CONCURRENCY = 16;
@@ -86,7 +86,8 @@ export async function readKeyFiles(
   const files = listedFiles.map(({ name }) => filesByName.get(name) ?? createEmptyKeyFilePlaceholder(name));
   if (readErrors.length > 0 && readErrors.length === files.length) throw readErrors[0]!;
   if (files.length > 0 || onRecovered === undefined) return files;
-  // Owners cannot remove the last key file, so something else deleted them all. Try their older versions.
+  // Try the older versions of the deleted key files. Owners cannot remove the last key file, so something else must
+  // have deleted all of the files.
   for (const { name } of (await storage.versions?.removed?.(KEYS_PREFIX, { signal })) ?? []) {
     if (findRemovalMarker(name) !== undefined) continue;
     try {
@@ -103,7 +104,10 @@ function createEmptyKeyFilePlaceholder(name: string): NamedKeyFile {
   return { name: name.slice(KEYS_PREFIX.length), bytes: Buffer.alloc(0) };
 }
 
-/** Returns a damaged file unchanged. The damage is reported later, and only if no other key file opens. */
+/**
+ * Reads one key file. A damaged file is returned unchanged. The damage is reported later, and only if no other key file
+ * opens.
+ */
 async function readKeyFile(
   store: Pick<Store, 'storage' | 'onRecovered'>,
   name: string,

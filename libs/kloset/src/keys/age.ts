@@ -7,7 +7,7 @@ import { expandXWingSeed, X_WING, xWingDecapsulate } from '../crypto/x-wing.ts';
 /**
  * The label of age's passphrase recipient (C2SP age, "The scrypt recipient type"), which this module
  * implements with OpenSSL. The age library's JavaScript scrypt blocks the process for a second or two and
- * holds 256 MiB until the next garbage collection, too much for a backup limited to 350 MB. OpenSSL's runs on
+ * holds 256 MiB until the next garbage collection, too much for a backup limited to 350 MB. OpenSSL's scrypt runs on
  * another thread and frees its memory immediately.
  */
 const LABEL = Buffer.from('age-encryption.org/v1/scrypt');
@@ -16,10 +16,10 @@ const SALT_BYTES = 16;
 
 const NONCE = new Uint8Array(12);
 
-/** age's own default: 256 MiB and about a second for each guess. */
+/** age's own default scrypt work factor. Each passphrase guess takes 256 MiB and about a second. */
 export const DEFAULT_WORK_FACTOR = 18;
 
-/** A higher factor needs 2 GiB or more, and we never write one. */
+/** The highest accepted scrypt work factor. A higher factor needs 2 GiB of memory or more, and etcd-kloset never writes one. */
 const HIGHEST_WORK_FACTOR = 20;
 
 /**

@@ -25,7 +25,7 @@ interface WriterEpoch {
 export interface WriterCredential {
   readonly role: 'writer';
   readonly store: string;
-  /** When it was issued, RFC 3339. Undefined in credentials from earlier releases. */
+  /** When the credential was issued, RFC 3339. Undefined in credentials from earlier releases. */
   readonly issued?: string | undefined;
   readonly reach:
     { readonly to: 'store'; readonly nameKey: Uint8Array } | ({ readonly to: 'cluster' } & ClusterRef);

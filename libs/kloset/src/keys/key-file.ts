@@ -105,7 +105,7 @@ export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecret
       try {
         // The age library validates the identity's checksum.
         new Decrypter().addIdentity(identity);
-        // Try our faster implementation first. The library's is the fallback, so that a bug in ours cannot
+        // Try our faster implementation first. The age library's implementation is the fallback, so that a bug in ours cannot
         // lock an owner out.
         if (isHybridIdentity(identity)) decrypter.addIdentity(createHybridIdentity(identity));
         decrypter.addIdentity(identity);
@@ -126,8 +126,8 @@ export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecret
   decrypter.addIdentity(sentinelIdentity);
   let plaintext: Uint8Array;
   try {
-    // Pass a stream. Given bytes, the library loads Node's HTTP stack, which is a third of a command's
-    // start-up time.
+    // Pass a stream instead of bytes. Given bytes, the age library loads Node's HTTP stack, which takes a third of a
+    // command's start-up time.
     plaintext = await buffer(await decrypter.decrypt(new Blob([Buffer.from(file.bytes)]).stream()));
   } catch (error) {
     if (attempts.all) throw wrongSecretError([file], usesPassphrase, secrets);

@@ -34,17 +34,17 @@ export interface KeyRing {
    * @throws `key.wrong-cluster` for a cluster other than `clusterOnly`
    */
   clusterIdOf(name: string): string;
-  /** 32 bytes, for `sealMetadata`. Every role has it. @throws `key.wrong-cluster` */
+  /** Returns the metadata key (32 bytes) for `sealMetadata`. Every role has it. @throws `key.wrong-cluster` */
   metadataKey(cluster: string | undefined, epoch: number): Uint8Array;
-  /** 32 bytes, for `createRowHasher`. @throws `key.needs-writer`, `key.wrong-cluster` */
+  /** Returns the id key (32 bytes) for `createRowHasher`. @throws `key.needs-writer`, `key.wrong-cluster` */
   idKey(cluster: string | undefined, epoch: number): Uint8Array;
-  /** 1,216 bytes, for `sealTo`. @throws `key.needs-writer` */
+  /** Returns the epoch's public data key (1,216 bytes) for `sealTo`. @throws `key.needs-writer` */
   dataPublicKey(epoch: number): Uint8Array;
-  /** 32 bytes, for `openWith`. @throws `key.needs-owner` */
+  /** Returns the epoch's private data key (32 bytes) for `openWith`. @throws `key.needs-owner` */
   dataPrivateKey(epoch: number): Uint8Array;
-  /** 32 bytes, for `signAsKeeper`. @throws `key.needs-keeper` */
+  /** Returns the epoch's private maintenance key (32 bytes) for `signAsKeeper`. @throws `key.needs-keeper` */
   keeperKey(epoch: number): Uint8Array;
-  /** 32 bytes, for `checkKeeperSignature`. Every role has it. */
+  /** Returns the epoch's public maintenance key (32 bytes) for `checkKeeperSignature`. Every role has it. */
   keeperPublicKey(epoch: number): Uint8Array;
   /**
    * 32 bytes, for verifying that an owner of the current epoch announced the next one. Undefined in

@@ -50,15 +50,15 @@ export function classifyRetiredKeyWrite(
 
 interface TimelySnapshots {
   readonly ids: readonly string[];
-  /** Whether a snapshot with this kind of arrival may be selected as the latest snapshot. */
+  /** Whether a snapshot may be selected as the latest snapshot, given its `LateArrival` classification. */
   readonly counts: (lateArrival: LateArrival | undefined) => boolean;
   /** A warning for the user, if newer snapshots were excluded. */
   readonly doubt: string | undefined;
 }
 
 /**
- * Drops the trailing snapshots that were written with retired keys. If all of them were, as in a new copy of
- * an old store, it keeps those whose timestamps precede the rotation.
+ * Drops the trailing snapshots that were written with retired keys. If every snapshot was written with retired keys, as
+ * in a new copy of an old store, it keeps the snapshots whose timestamps precede the rotation.
  *
  * @param ids sorted
  */

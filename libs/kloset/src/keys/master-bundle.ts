@@ -16,7 +16,7 @@ import { createKeyRing, type KeyRing } from './key-ring.ts';
 interface MasterEpoch {
   /** Counts from 1. */
   readonly epoch: number;
-  /** When it began, RFC 3339 in UTC. */
+  /** When the epoch began, RFC 3339 in UTC. */
   readonly created: string;
   /** X-Wing seed (32 bytes). It decrypts chunks, and its public key encrypts them. */
   readonly dataPrivateKey: Uint8Array;

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { type DecodeOptions, decodeText } from '@etcd-kloset/errors';
 import { KlosetStoreError } from '../errors.ts';
 
-/** No key file is larger. The limit also stops the reading of an endless device or pipe. */
+/** The size limit for a secret file, which no key file exceeds. The limit also stops the reading of an endless device or pipe. */
 const MAX_FILE_BYTES = 1 << 20;
 
 interface SecretText {
@@ -148,7 +148,10 @@ async function readUpTo(handle: FileHandle, limit: number): Promise<Uint8Array> 
   return buffer.subarray(0, length);
 }
 
-/** Kubernetes mounts Secrets like this: root owns the file, and the unprivileged process reads it through its group. */
+/**
+ * Whether a file has the permissions of a mounted Kubernetes Secret: root owns the file, and the unprivileged process
+ * reads it through its group.
+ */
 function hasMountedSecretPermissions({ uid, mode }: Stats): boolean {
   return uid === 0 && process.geteuid?.() !== 0 && (mode & 0o037) === 0;
 }
@@ -244,7 +247,7 @@ const COMMON_MISTAKES: readonly (readonly [RegExp, string])[] = [
 
 interface IdentityFile {
   readonly identities: string[];
-  /** Ids of the stores that its comments name, if any. */
+  /** Ids of the stores that the identity file's comments name, if any. */
   readonly stores: readonly string[] | undefined;
   readonly warnings: readonly string[];
 }

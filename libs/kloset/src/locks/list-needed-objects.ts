@@ -65,7 +65,7 @@ export async function* listNeededObjects(
     if (parseObjectName(info.name).kind === 'key') yield { name: info.name, info, isDoubtful: undefined };
     hasEpochKeyFiles ||= parseKeyFileEpoch(info.name.slice(KEYS_PREFIX.length)) !== undefined;
   }
-  // The signed announcements of key epochs are needed too. Without them, a revoked owner could pass forged keys to the
+  // The signed announcements of key epochs count as needed objects. Without them, a revoked owner could pass forged keys to the
   // other owners.
   for await (const info of hasEpochKeyFiles ? storage.list(EPOCHS_PREFIX, { signal }) : []) {
     if (parseObjectName(info.name).kind === 'epoch') yield { name: info.name, info, isDoubtful: undefined };

@@ -15,7 +15,7 @@ import { readForgottenIds } from '../snapshots/snapshots.ts';
 import { type ReadForgottenIds, type NeededName, listNeededObjects } from './list-needed-objects.ts';
 import { type Store } from '../store/store.ts';
 
-/** The requests are small, and a store has tens of thousands of objects. */
+/** Lock requests run concurrently, because they are small and a store has tens of thousands of objects. */
 const REQUEST_CONCURRENCY = 8;
 
 /** The maximum number of object names in each list of a report. Further objects are only counted. */
@@ -255,7 +255,8 @@ async function needsLockExtension(
   minLockExpiry: Date,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
-  // After an event hold, the server starts its own retention period. Setting a date would replace that.
+  // After an event hold, the server starts its own retention period. The expiry of a held object is therefore not
+  // checked, because setting a lock date would replace that period.
   const isHeld = state?.mode === 'event-hold' || state?.mode === 'unknown';
   if (!isHeld && (state?.until === undefined || state.until < minLockExpiry)) return true;
   return isDoubtful ?? (await hasOlderVersion(storage, name, signal));
@@ -270,7 +271,7 @@ async function hasOlderVersion(
     return ((await versions?.list(name, { signal }))?.length ?? 0) > 1;
   } catch (error) {
     describeObjectErrorOrRethrow(error);
-    // Without permission to list versions, we can lock only the current one.
+    // Without permission to list versions, only the object's current version can be locked.
     return false;
   }
 }

@@ -50,7 +50,7 @@ export function withMarkersBufferedIfFull(store: Store): Store {
         deferredMarkers.delete(name);
       } catch (error) {
         if (!isStoreFull(error)) throw error;
-        // The next `forget` writes an `accepted` marker again, or asks for it.
+        // An `accepted` marker can be skipped, because the next `forget` writes it again or asks for the acceptance again.
         if (marker.kind === 'accepted') continue;
         throw new KlosetStoreError(
           'prune.store-full',

@@ -22,7 +22,7 @@ const schema = z.looseObject({ format: z.literal(1), time: z.string() });
 
 /** The content of a marker. Its other fields depend on the kind of marker. */
 export interface Marker extends MarkerFields {
-  /** The key epoch of the maintenance key that signed it. */
+  /** The key epoch of the maintenance key that signed the marker. */
   readonly epoch: number;
 }
 

@@ -32,16 +32,22 @@ const SECTION_OVERHEAD = TAG_BYTES;
 const ENC_BYTES = 1120;
 /** The header, the kind, and the plain and encrypted size of each of the two sections. */
 const HEAD_BYTES = HEADER_BYTES + 1 + 16;
-/** Far above any real section. A larger declared size is rejected before memory is allocated. */
+/**
+ * The limit in bytes for a section's uncompressed size, far above any real section. A larger declared size is rejected
+ * before memory is allocated.
+ */
 const MAX_PLAIN = 1024 * 1024 * 1024;
-/** Enough for a million rows with keys of a few hundred bytes. */
+/** The size limit in bytes for a chunk's index section. It is enough for a million rows with keys of a few hundred bytes. */
 const MAX_INDEX = 256 * 1024 * 1024;
 /**
  * The share of the heap that one decompressed chunk may use. Several chunks are decrypted at a time, and their
  * encrypted bytes are in memory too.
  */
 const HEAP_SHARE = 1 / 4;
-/** This size is always allowed. The largest real chunk holds the buckets other than `key`, at most 64 MiB. */
+/**
+ * A decompressed chunk of this size is allowed regardless of the heap limit. The largest real chunk holds the buckets
+ * other than `key`, at most 64 MiB.
+ */
 const ALWAYS_ALLOWED_BYTES = 96 * 1024 * 1024;
 
 interface ChunkKey {
@@ -257,7 +263,7 @@ interface PlainSection {
 interface EncryptedSections {
   /** HPKE's encapsulated key, 1,120 bytes. */
   readonly enc: Uint8Array;
-  /** In the order given; each 16 bytes longer than its plain text. */
+  /** The encrypted sections, in the order given. Each is 16 bytes longer than its plain text. */
   readonly ciphertexts: Uint8Array[];
 }
 

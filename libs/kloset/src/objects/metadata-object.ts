@@ -68,8 +68,9 @@ function buildEncryptionContext(
 }
 
 /**
- * Far above any real metadata object; a table has about 7 MB. A larger declared size is rejected before
- * decompression, because an attacker with a writer key could otherwise exhaust memory.
+ * The limit for a metadata object's uncompressed size. It is far above any real object: a table has about 7 MB. A
+ * larger declared size is rejected before decompression, because an attacker with a writer key could otherwise exhaust
+ * memory.
  */
 export const MAX_UNPACKED_BYTES = 64 * 1024 * 1024;
 

@@ -25,8 +25,8 @@ import { compressWithSizePrefix, decompressWithSizePrefix } from './metadata-obj
 const KIND_CHUNK = 1;
 const KIND_TABLE = 2;
 /**
- * Enough for two terabytes of chunks. The list is not encrypted, so an attacker needs no key to write a
- * longer one.
+ * The maximum number of entries in a record's list of needed objects, which is enough for two terabytes of chunks. The
+ * list is not encrypted, so an attacker needs no key to write a longer one.
  */
 const MAX_NEEDED = 262_144;
 /** Header, then the sizes of the three parts. */

@@ -97,7 +97,7 @@ async function writeStoreFiles(store: Store, keyFiles: readonly KeyFile[]): Prom
   const { storage } = store;
   const bytes = encodeStoreFile(buildStoreFile(store));
   for (const { name, bytes: encryptedBytes } of keyFiles) await storage.put(name, encryptedBytes);
-  // If a write is retried after a lost response, it finds our own file.
+  // An identical existing file counts as success, because a write that is retried after a lost response finds its own file.
   if ((await storage.put(STORE_FILE, bytes)) === 'exists' && !(await hasIdenticalStoreFile(storage, bytes))) {
     throw storeExistsError(storage.url);
   }
@@ -122,7 +122,7 @@ async function removeKeyFilesOfFailedInit(
   try {
     if (await hasIdenticalStoreFile(storage, bytes)) return;
   } catch {
-    // The store may have been created.
+    // Keep the key files, because the store may have been created.
     return;
   }
   for (const { name } of keyFiles) {

@@ -91,7 +91,7 @@ export interface RootFilesCopy {
   readonly files: ReadonlyMap<string, Buffer>;
 }
 
-/** The key files of a hundred owners take a quarter of this. */
+/** The size limit for one copy of the root files. The key files of a hundred owners take a quarter of it. */
 export const MAX_ROOT_COPY_BYTES = 2 * 1024 * 1024;
 
 const CLUSTER_CONCURRENCY = 8;

@@ -117,7 +117,7 @@ export async function listReusableObjects(
   const storeTime = await readStoreClock(folder.store);
   const expiringObjects = new Map<string, NeededObject>();
   for (const [id, writtenAt] of lists) {
-    // The grace period of a newer list outlasts the time that the copy has to write its record.
+    // Skip a recent deletion list, because its grace period outlasts the time that the copy has to write its record.
     if (+storeTime - +writtenAt < graceMs - backupMs - settledMs) continue;
     for (const object of await tryReadDeletionList(folder, id)) expiringObjects.set(object.digest, object);
   }

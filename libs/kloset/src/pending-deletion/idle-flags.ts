@@ -20,8 +20,8 @@ export const IDLE_FLAGS = {
 export const FLAG_BASELINE = '19700101t000000000z-00000000';
 
 /**
- * A flag counts as rewritten only if it is this much newer than the baseline. A tool that copies a store may write the
- * three objects in any order, and FAT stores times at this resolution.
+ * An idle flag counts as rewritten only if it is this much newer than the baseline object (see `IDLE_FLAGS`). A tool
+ * that copies a store may write the two flags and the baseline in any order, and FAT stores times at this resolution.
  */
 export const FLAG_TOLERANCE_MS = 2000;
 

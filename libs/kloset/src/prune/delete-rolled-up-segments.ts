@@ -45,7 +45,8 @@ export async function deleteRolledUpSegments(
     ([a], [b]) => (a < b ? -1 : 1),
   );
   for (const [series, seriesSegments] of segmentsBySeries) {
-    // A merged object has the time of its last segment, which may be an hour later than the roll-up.
+    // Search an extra hour for merged objects, because a merged object has the time of its last segment, which may be
+    // an hour later than the roll-up.
     const nearbySegments = ordinary.filter(({ id }) => {
       const ageMs = +parseIdTime(id) - +parseIdTime(series);
       return ageMs >= 0 && ageMs < (isMergedObjectId(id) ? 2 : 1) * SERIES_MS;

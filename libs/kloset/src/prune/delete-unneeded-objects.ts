@@ -29,7 +29,8 @@ export async function deleteDueObjects(run: PruneRun, folder: PruneListing, now:
   while (remainingObjects.length > 0) {
     if (!(await run.isAnnouncementFresh())) await run.announceDeletions([]);
     const refreshedAt = await readStoreClock(run.cluster.store);
-    // Since `folder` was listed, other prunes may have deleted an object and its list, so that a copy uploads it again.
+    // List the folder again. Since `folder` was listed, another prune may have deleted an object and its deletion list,
+    // and a copy may then upload the object again.
     const currentListing = run.options.dryRun ? folder : await listForPrune(run.cluster, run.options.signal);
     await refreshRecordsAndLists(run);
     remainingObjects = remainingObjects.filter(

@@ -31,7 +31,7 @@ import { refreshRecordsAndLists } from './read-records.ts';
  *   succeed.
  */
 
-/** The size of a chunk. A backup that failed for lack of space has left less than this. */
+/** The size of the test write, which is that of a chunk. If a backup failed for lack of space, less than this is free. */
 const PROBE_BYTES = 8 * 1024 * 1024;
 
 /**
@@ -46,7 +46,8 @@ export async function isStoreTooFullForChunk(
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   try {
-    // If an earlier probe is locked, this fails, so a store never keeps more than one.
+    // Delete any earlier probe object first. The deletion fails if that object is locked, so a store never keeps more
+    // than one probe.
     await storage.delete(SPACE_PROBE, { signal });
     await storage.put(SPACE_PROBE, randomBytes(PROBE_BYTES), { signal });
     await storage.delete(SPACE_PROBE, { signal });
@@ -151,7 +152,7 @@ export async function deleteFreeableObjects(
       await forEachConcurrently(batch, { atOnce: DELETE_CONCURRENCY }, (object) => deleteObject(run, object));
       for (const { kind, digest } of batch) remainingListing[kind].delete(digest);
       // Version 0.2.0 does not wait for a prune that announced itself by deleting an idle flag. Read the records again
-      // after each batch, to notice a snapshot that this version copies as early as possible.
+      // after each batch, to notice as early as possible that version 0.2.0 has copied a snapshot.
       if (remainingObjects.length > 0) remainingObjects = await filterStillUnneeded(run, remainingObjects);
     }
     if (remainingObjects.length > 0 && remainingObjects.length === count) throw tooSlowError(run.cluster);
@@ -165,9 +166,9 @@ async function filterStillUnneeded(run: PruneRun, objects: readonly NeededObject
 }
 
 /**
- * A running backup reuses only the objects of its parent, which was the newest snapshot at some time within
- * `backupMs`. Such a parent may have been deleted by an earlier run. Its objects were then either written after
- * `writtenBefore`, or inherited from the oldest of `parents`.
+ * Finds the snapshots that a running backup may use as its parent. A backup reuses only the objects of its parent,
+ * which was the newest snapshot at some time within `backupMs`. Such a parent may have been deleted by an earlier run.
+ * Its objects were then either written after `writtenBefore`, or inherited from the oldest of `parents`.
  */
 function findPossibleParentSnapshots(
   run: PruneRun,

@@ -35,7 +35,7 @@ export const KEEP_CHANGE_LOG_MS = 7 * DAY_MS;
 const DELETE_CONCURRENCY = 16;
 
 interface RecoveryWindow {
-  /** By the store's clock. */
+  /** The current time, by the store's clock. */
   readonly now: Date;
   readonly keepMs: number;
   /** When the oldest remaining snapshot was taken. Undefined if that is unknown. */

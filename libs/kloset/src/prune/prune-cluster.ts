@@ -53,7 +53,7 @@ export async function pruneCluster(cluster: Cluster, options: PruneClusterOption
     await runPruneSteps(run);
   } catch (error) {
     if (!(error instanceof KlosetStoreError)) throw error;
-    // An earlier failure of the same kind is the cause of this one.
+    // Report this error only as a warning if the run already failed with the same code, because the earlier failure caused it.
     if (run.stopped?.code === error.code) run.warnings.add(error.message);
     else run.stopped = error;
   }

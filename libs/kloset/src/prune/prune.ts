@@ -15,7 +15,10 @@ export interface PruneOptions {
   readonly dryRun?: boolean | undefined;
   /** How long to keep the change log, by the store's clock. 0 deletes all of it. Default: one week. */
   readonly keepChangeLogMs?: number | undefined;
-  /** Extends that period while the restore point before a mass deletion is on hold. Default: no hold. */
+  /**
+   * Extends the change log's retention period (`keepChangeLogMs`) while the restore point before a mass deletion is on
+   * hold. Default: no hold.
+   */
   readonly massDeletion?: MassDeletionPolicy | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly now?: (() => Date) | undefined;

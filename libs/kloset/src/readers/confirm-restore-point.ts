@@ -89,14 +89,14 @@ async function verifyIndexesForRestorePoint(
   }
   const fromMs = timesMs.reduce((a, b) => Math.min(a, b)) - SKEW_MS;
   const untilMs = timesMs.reduce((a, b) => Math.max(a, b)) + SKEW_MS;
-  // A merged object has the time of its last segment.
+  // Compare the start of a merged object's hour with `untilMs`, because the object's own time is that of its last segment.
   return verifyIndexEntries(
     memo,
     (name, timeMs) => fromMs <= timeMs && timeMs - (isMergedObjectId(name) ? timeMs % HOUR_MS : 0) <= untilMs,
   );
 }
 
-/** The verification of a restore point replays the change log up to the next hash. */
+/** Finds the segments that are needed to verify a restore point. The verification replays the change log up to the next hash. */
 function findNeededSegments(
   base: SnapshotSummary,
   revision: number,

@@ -48,7 +48,7 @@ export async function countDeletedNewerBackups(
     ]);
     return counts.reduce((sum, count) => sum + count);
   } catch (error) {
-    // A restore does not depend on this listing.
+    // Ignore a permanent storage error, because a restore does not depend on this listing.
     if (isStorageError(error) && !error.retryable) return 0;
     throw error;
   }

@@ -44,7 +44,7 @@ export async function readIndexedSummaries(
         summariesById.set(id, claimedSummary);
         memo.claims.set(name, { timeMs: +parseIdTime(id), isTrue: matchesStoredRecord });
       } catch (error) {
-        // The caller then reads the record.
+        // Skip an indexed summary that cannot be used. The caller reads the snapshot's record instead.
         if (!(error instanceof KlosetStoreError)) throw error;
       }
     }

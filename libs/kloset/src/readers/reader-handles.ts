@@ -1,4 +1,7 @@
-/* Creates the store handles that use header indexes. A writer key can forge those, so nothing that changes a store may use such a handle. */
+/*
+ * Creates the store handles that use header indexes. A holder of a writer key can forge header indexes, so no operation
+ * that changes a store may use these handles.
+ */
 import { readLastCheckReport } from '../check/check-reports.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { CHANGE_LOG_PREFIX, markerName } from '../format/object-names.ts';

@@ -22,7 +22,7 @@ import { type Store } from '../store/store.ts';
 import { decryptHeaderIndex } from '../change-log/header-index.ts';
 import { isIndexId } from '../format/change-log-names.ts';
 
-/** Deletion lists are the largest of the small objects. */
+/** The size limit for small objects is that of deletion lists, because they are the largest of the small objects. */
 const MAX_SMALL_BYTES = MAX_DELETION_LIST_BYTES;
 
 interface IntactCopy {

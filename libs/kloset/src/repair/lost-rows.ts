@@ -19,8 +19,8 @@ interface RowFinder {
 }
 
 /**
- * Rows are immutable, and a backup stores lost rows again. The finder recognizes them by revision and keyed
- * hash.
+ * Creates a finder that recognizes lost rows in other chunks by revision and keyed hash. This works because rows are
+ * immutable and a later backup stores lost rows again.
  *
  * @param lostSections the table sections of the lost chunks
  */

@@ -121,7 +121,10 @@ export async function planRepair(
   return { steps, left: unrepairedDamage, notes };
 }
 
-/** Enables reading from older versions. Deleted objects are reported as repair steps instead. */
+/**
+ * A no-op `onRecovered` callback, which enables reading from older versions. It reports nothing, because deleted
+ * objects are reported as repair steps.
+ */
 const ignoreRecovery = (): void => undefined;
 
 const STEP_ORDER: readonly RepairStep['do'][] = [
@@ -165,8 +168,8 @@ async function planClusterRepair(
     undecided: new Set(),
   };
   const replacements = await readActiveReplacements(cluster, listing.markers.replaced);
-  // Try to improve on partial replacements. With another store, also try to restore the originals of complete
-  // ones.
+  // Try to improve on partial replacements. With another store, also try to restore the originals that have complete
+  // replacements.
   const partialReplacements = new Map(
     [...replacements].filter(([, replacement]) => isPartialReplacementChunk(replacement)),
   );
@@ -212,7 +215,7 @@ async function planClusterRepair(
     const size = objectReferences.sizes.get(digest);
     if (size !== undefined && (await tryPlanRestoreFromCopy(planner, problem, size))) continue;
     planner.damaged.add(digest);
-    // Skip it if it has a complete replacement, or is an unneeded part of a partial one.
+    // Skip an object that has a complete replacement, or is an unneeded part of a partial replacement.
     if (
       fullReplacements.has(digest) ||
       (size === undefined && (partialReplacements.has(digest) || partialReplacementObjects.has(digest)))
@@ -345,7 +348,7 @@ function findRowsAlreadyRecovered(
 async function planStandaloneObjectRepair(planner: RepairPlanner, problem: CheckProblem): Promise<void> {
   const { cluster, steps, left: remainingProblems, listing } = planner;
   const { object, kind, message } = problem;
-  // The next prune writes a header index again.
+  // A damaged header index can be deleted, because the next prune writes it again.
   if (
     isIndexId(parseObjectName(object).id) &&
     ['rotten', 'malformed', 'does-not-open'].includes(problem.problem)
@@ -354,7 +357,7 @@ async function planStandaloneObjectRepair(planner: RepairPlanner, problem: Check
   const isReplaceable = kind === 'snapshot' || kind === 'config' || kind === 'followed';
   if (isReplaceable && (await tryPlanRestoreFromCopy(planner, problem, getMaxObjectBytes(object)))) return;
   const isSupersededConfig = kind === 'config' && parseObjectName(object).id !== listing.configs.at(-1);
-  // These can be deleted, because no snapshot needs them or a newer object supersedes them.
+  // A damaged object can be deleted if no snapshot needs it or a newer object supersedes it.
   const isDeletable =
     isSupersededConfig || ['chunk', 'table', 'note', 'report', 'doomed', 'followed'].includes(kind);
   if (isDeletable && (problem.problem === 'rotten' || problem.problem === 'malformed')) {
@@ -383,7 +386,8 @@ async function tryPlanRestoreFromCopy(
   size: number,
 ): Promise<boolean> {
   const { cluster, options, steps, left: remainingProblems } = planner;
-  // An unreadable object may be intact, and a copy cannot improve an object whose digest is right.
+  // Only the listed problems are repaired from a copy. An unreadable object may be intact, and a copy cannot improve an
+  // object whose digest is right.
   const isRestorable = [
     'missing',
     'deleted',

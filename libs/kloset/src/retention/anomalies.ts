@@ -22,7 +22,7 @@ export interface SummarizedCandidate extends Candidate {
 
 /** The tolerated skew between a writer's clock and the store's clock. */
 const MAX_SKEW_MS = 10 * 60_000;
-/** In a cluster with fewer keys, losing half of them is not unusual. */
+/** A cluster with fewer keys than this is not checked for key loss, because losing half of so few keys is not unusual. */
 const MIN_KEYS = 100;
 /** The tolerated number of manual backups between scheduled ones. */
 const MANUAL_BACKUPS = 5;
@@ -83,8 +83,9 @@ function hasLostOverHalfOfKeys(had: number, has: number): boolean {
 }
 
 /**
- * The count of Kubernetes keys includes their old versions, which a compaction removes, and so does a recovery. Each revision adds
- * about one row, so the count less the uncompacted revisions estimates the objects that existed at the last compaction.
+ * Whether a compaction explains a drop in the count of Kubernetes keys. The count includes old versions of keys, which
+ * a compaction or a recovery removes. Each revision adds about one row, so the count minus the uncompacted revisions
+ * estimates the objects that existed at the last compaction.
  */
 function isExplainedByCompaction(parent: SnapshotSummary, summary: SnapshotSummary): boolean {
   const [parentCount = 0, currentCount = 0] = [parent.kubernetes?.keys, summary.kubernetes?.keys];

@@ -10,9 +10,9 @@ import {
 /** The properties of a snapshot that retention uses. */
 export interface Candidate {
   readonly id: string;
-  /** When it was taken, according to its writer. */
+  /** When the snapshot was taken, according to its writer. */
   readonly time: Date;
-  /** When its record was written, by the store's clock. A writer cannot forge this time. */
+  /** When the snapshot's record was written, by the store's clock. A writer cannot forge this time. */
   readonly arrived: Date;
   /**
    * The rank within an hour, day or other period: 2 if verified, 1 if not or if it was taken after a loss of
@@ -21,7 +21,10 @@ export interface Candidate {
   readonly worth: 0 | 1 | 2;
 }
 
-/** An etcd that has lost its data passes verification, but its snapshot must not displace one that has the data. */
+/**
+ * Ranks a complete snapshot for retention: 2 if it is verified and was not taken after a loss of data, and otherwise 1.
+ * An etcd that has lost its data passes verification, but its snapshot must not displace one that has the data.
+ */
 export function rankCompleteSnapshot({
   proof,
   insteadOf,
@@ -34,17 +37,17 @@ export type KeepReason =
   | 'last'
   | 'within'
   | (typeof PERIODS)[number]
-  /** It is closer to another snapshot than the schedule explains, so either of them may be forged. */
+  /** The snapshot is closer to another snapshot than the schedule explains, so either of them may be forged. */
   | 'close-together'
   | 'newest'
   | 'newest-proven'
   | 'pinned'
   | 'not-copied'
-  /** It is a base snapshot of the change log. */
+  /** The snapshot is a base snapshot of the change log. */
   | 'followed'
-  /** It has the newest copy of the host files, and no other reason keeps it. */
+  /** The snapshot has the newest copy of the host files, and no other reason keeps it. */
   | 'host-files'
-  /** It was written with retired keys and needs an operator's review. */
+  /** The snapshot was written with retired keys and needs an operator's review. */
   | 'ended-keys'
   | 'unreadable';
 

@@ -61,7 +61,7 @@ export interface ForgetPlan {
   readonly cluster: Cluster;
   /** Oldest first. Snapshots that are already forgotten are omitted. */
   readonly decisions: readonly ForgetDecision[];
-  /** If set, nothing is forgotten until an operator has reviewed it; see {@link acceptSnapshotAnomalies}. */
+  /** If set, nothing is forgotten until an operator has reviewed this anomaly; see {@link acceptSnapshotAnomalies}. */
   readonly stopped: RetentionAnomaly | undefined;
   /** Ids of unreadable records, which are kept. */
   readonly unreadable: readonly string[];

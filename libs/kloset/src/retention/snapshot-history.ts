@@ -18,7 +18,7 @@ const READ_CONCURRENCY = 16;
 export interface AcceptedHistory {
   /** The id of the last accepted snapshot. */
   readonly upTo: string;
-  /** When that snapshot arrived, by the store's clock. */
+  /** When the last accepted snapshot (`upTo`) arrived, by the store's clock. */
   readonly arrived: Date;
   /** The expected backup interval from now on, in milliseconds, if it is known. */
   readonly every: number | undefined;
@@ -123,7 +123,7 @@ export async function findAlwaysKeptSnapshots(
   const addKeepReason = (id: string | undefined, reason: KeepReason): void => {
     if (id !== undefined) keepReasonsById.set(id, [...new Set([...(keepReasonsById.get(id) ?? []), reason])]);
   };
-  // Older versions use the last id as the parent of the next backup.
+  // Keep the snapshot with the last id, because older releases use it as the parent of the next backup.
   addKeepReason(
     all.findLast((id) => !isBackdatedId(id)),
     'newest',

@@ -16,7 +16,10 @@ export const DEFAULT_REWRITE: Omit<RewritePolicy, 'chunkBytes' | 'chunkRows'> = 
   minTotalLive: 0.55,
 };
 
-/** Young chunks are merged only when a tier has this many, instead of eight; see {@link chooseChunksToRewrite}. */
+/**
+ * Chunks that are still within their minimum storage duration are merged only when a size tier has this many of them,
+ * instead of eight; see {@link chooseChunksToRewrite}.
+ */
 export const YOUNG_MERGE_THRESHOLD = 64;
 
 /**
@@ -44,7 +47,8 @@ export function chooseChunksToRewrite(
     if (use.bytes < use.chunk.plainBytes * policy.minChunkLive) shouldRewrite[i] = true;
   }
 
-  // Young chunks are left out of the totals, because rewriting other chunks cannot remove their dead rows.
+  // Chunks that are still within their minimum storage duration are left out of the totals, because rewriting other
+  // chunks cannot remove their dead rows.
   let liveBytes = newBytes;
   let totalBytes = newBytes;
   for (const { use, i } of matureChunks) {

@@ -163,7 +163,7 @@ function advanceToLiveRow(cursor: Cursor): void {
   while (cursor.at < cursor.rows.count && !isLive(liveMap, cursor.at)) cursor.at++;
 }
 
-/** etcd never has two rows with the same revision, and the merge could not order them. */
+/** Returns the error for two rows with the same revision. etcd never writes such rows, and the merge could not order them. */
 function duplicateRowError({ rows, at }: Cursor, { table, digest }: RowChunk): KlosetStoreError {
   return new KlosetStoreError(
     'object.malformed',
@@ -266,7 +266,7 @@ export interface ChunkUse {
   readonly chunk: RowChunk;
   readonly bits: Uint8Array;
   rows: number;
-  /** The total size of the keys and values of its live rows. */
+  /** The total size of the keys and values of the chunk's live rows. */
   bytes: number;
 }
 

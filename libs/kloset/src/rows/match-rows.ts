@@ -20,7 +20,7 @@ interface MatchedRows {
   readonly batch: RowBatch;
   /** Index into the parent's row chunks; -1 for a row that the parent does not have. */
   readonly chunk: Int32Array;
-  /** The row's index in that chunk. */
+  /** The row's index in the parent's chunk that `chunk` identifies. */
   readonly index: Uint32Array;
 }
 

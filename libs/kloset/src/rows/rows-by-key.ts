@@ -31,7 +31,7 @@ export interface KeyRow {
   readonly createRevision: number;
   readonly version: number;
   readonly lease: bigint;
-  /** The index of its chunk. `valueStart` and `valueEnd` are offsets in that chunk's values section. */
+  /** The index of the row's chunk. `valueStart` and `valueEnd` are offsets in that chunk's values section. */
   readonly chunk: number;
   readonly valueStart: number;
   readonly valueEnd: number;

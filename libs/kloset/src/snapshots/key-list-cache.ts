@@ -14,7 +14,7 @@ import { readIndexEndOffset, CHUNK_PREFIX_BYTES, decryptIndexSection } from '../
  * learn the etcd keys.
  */
 
-/** Enough for about ten million keys. */
+/** The size limit for a cached key list, which is enough for about ten million keys. */
 const MAX_BYTES = 256 * 1024 * 1024;
 
 /**

@@ -124,7 +124,8 @@ async function chooseNewerOfLastTwoSnapshots(
     previousSnapshot.source === 'cluster' &&
     previousSnapshot.copiedFrom === undefined
   ) {
-    // A slow backup may choose its parent after a later backup has finished. Within a timeline, the revision shows that.
+    // A slow backup may choose its parent after a later backup has finished. If both snapshots belong to the same
+    // timeline, their revisions therefore decide which is newer.
     const isSameTimeline =
       isSameEtcdCluster(previousSnapshot, newestSnapshot) &&
       previousSnapshot.etcd.timeline !== undefined &&
@@ -168,7 +169,8 @@ async function wasTakenAfterFutureDatedSnapshots(
   const firstSnapshot = await readDated(future[0]!);
   const parent = firstSnapshot?.copiedFrom === undefined ? firstSnapshot?.parent : undefined;
   const parentIndex = parent === undefined ? -1 : past.indexOf(parent);
-  // The parent and all snapshots before it existed before the clock went wrong, so they are older.
+  // Skip the parent of the first future-dated snapshot and all snapshots before that parent. They are older, because
+  // they existed before the clock went wrong.
   const candidates = past
     .slice(parentIndex + 1)
     .slice(-MAX_RECORDS_READ)

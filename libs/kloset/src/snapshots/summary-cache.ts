@@ -17,7 +17,7 @@ import { readOnce, type SummaryWithEpoch } from '../store/read-memo.ts';
 
 interface CachedSummary extends SummaryWithEpoch {
   readonly id: string;
-  /** When the record was written. If this changes, the record is read again. */
+  /** When the record was written, in milliseconds since the Unix epoch. If this changes, the record is read again. */
   readonly modified: number;
 }
 
@@ -27,7 +27,7 @@ interface CachedSummary extends SummaryWithEpoch {
  */
 export type ReadSummary = (snapshot: string) => Promise<SummaryWithEpoch>;
 
-/** Enough for more than 100,000 snapshots. */
+/** The size limit for the summary cache file, which is enough for more than 100,000 snapshots. */
 const MAX_CACHE_FILE_BYTES = 256 * 1024 * 1024;
 
 /** Calls `work` with a summary reader that uses the cache, and updates the cache afterwards. */

@@ -8,7 +8,7 @@ export const MAX_HELD_OBJECT_BYTES = 32 * 1024 * 1024;
 
 /** A header or a summary that was taken from an index, and not from its own object. */
 export interface IndexClaim {
-  /** The time in the name of the object that it describes. */
+  /** The time in the name of the object that the claim describes. */
   readonly timeMs: number;
   /** Reads the object itself, and returns whether it matches the index entry. */
   readonly isTrue: () => Promise<boolean>;
@@ -40,7 +40,7 @@ export class ReadMemo {
   /** The change-log listing of each cluster so far. */
   readonly listings = new Map<string, unknown>();
   usesIndexes = true;
-  /** Only a restore has this function. See `withRestoreMemo`. */
+  /** Reads snapshot summaries from header indexes. It is set only for a restore. See `withRestoreMemo`. */
   readIndexedSummaries:
     | ((cluster: ClusterHandle, ids: readonly string[]) => Promise<ReadonlyMap<string, SummaryWithEpoch>>)
     | undefined;

@@ -42,7 +42,7 @@ export interface RecoveredObject {
   readonly was: 'overwritten' | 'deleted';
   /** The storage's version id. */
   readonly version: string;
-  /** When that version was written, by the store's clock. */
+  /** When the intact older version was written, by the store's clock. */
   readonly modified: Date;
 }
 

@@ -50,7 +50,8 @@ function findResources(type: string, resources: readonly Resource[]): readonly R
     (each) =>
       (each.name === word || each.otherNames.includes(word)) && (parts.length === 0 || each.group === group),
   );
-  // kubectl would choose the first match. An OpenShift resource may be a custom resource in some clusters.
+  // Use the first match, as kubectl does. For an OpenShift resource, also return its custom-resource form, because it
+  // is a custom resource in some clusters.
   const [firstResource] = matchingResources;
   if (firstResource !== undefined)
     return isOpenshift(firstResource.group)

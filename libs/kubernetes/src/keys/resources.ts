@@ -149,7 +149,7 @@ export function isBuiltIn(type: string): boolean {
   return types.has(type);
 }
 
-/** Key paths of objects that have these kinds but are not exposed by the API. */
+/** For each kind, the key paths of objects that the API does not expose. */
 const UNLISTED: Readonly<Record<string, readonly string[]>> = {
   Endpoints: ['masterleases', 'peerserverleases'],
   RangeAllocation: ['ranges', 'rangeallocations'],

@@ -13,8 +13,8 @@ export function findRecreatingComponent(object: JsonObject): string | undefined 
     getOwnProperty(ALWAYS_RECREATED, type) ??
     getOwnProperty(SOMETIMES, type)?.(object) ??
     findBootstrapRecreator(object);
-  // Custom resources are excluded too, because operators may use them to track what they created outside the
-  // cluster.
+  // A custom resource is not assumed to be recreated by its owner, because operators may use custom resources to track what they
+  // created outside the cluster.
   return (
     recreator ?? (NEVER_RECREATED.has(type) || !isBuiltIn(type) ? undefined : findControllingOwner(object))
   );
@@ -58,7 +58,7 @@ const SOMETIMES: Readonly<Record<string, (object: JsonObject) => string | undefi
       ? 'the root CA publisher'
       : undefined,
   Secret: (object) => {
-    // Only OpenShift generates these. Kubernetes fills in existing token Secrets, but has not created any
+    // Only OpenShift generates Secrets for service accounts. Kubernetes fills in existing token Secrets, but has not created any
     // since 1.24.
     const isGenerated = /-dockercfg-[a-z0-9]{5}$/.test(getName(object));
     const account = getAnnotation(object, 'kubernetes.io/service-account.name');

@@ -178,7 +178,8 @@ const RULES: Readonly<Record<string, (work: CleanupContext) => void>> = {
     );
   },
   PersistentVolume: ({ draft }) => {
-    // The volume stays reserved for the claim with that name, whatever its new UID is.
+    // Remove the claim's UID from `claimRef`, so that the volume stays reserved for the claim of the same name,
+    // whatever its new UID is.
     deleteNestedFields(getObjectField(draft, 'spec'), 'claimRef', ['uid', 'resourceVersion']);
   },
   'StatefulSet.apps': ({ draft }) => {
@@ -201,8 +202,8 @@ function cleanService({ draft, removed, remarks, recreate }: CleanupContext): vo
     );
   }
   delete spec['healthCheckNodePort'];
-  // External clients depend on the node ports of a NodePort Service. Those of a load balancer are an internal
-  // detail.
+  // Keep the node ports of a NodePort Service, because external clients depend on them. The node ports of a load
+  // balancer are an internal detail.
   if (spec['type'] === 'NodePort') return;
   let hadNodePorts = false;
   for (const port of getListField(spec, 'ports')) {
@@ -221,7 +222,7 @@ const TOKEN_VOLUME = /^kube-api-access-[a-z0-9]{5}$|-token-[a-z0-9]{5}$/;
 function cleanPod({ draft }: CleanupContext): void {
   const spec = getObjectField(draft, 'spec');
   if (spec === undefined) return;
-  // The scheduler and admission plugins set these fields again, and reject values that differ from theirs.
+  // Remove the fields that the scheduler and admission plugins set again, because they reject values that differ from their own.
   deleteFields(spec, SET_FOR_PODS);
   const tokenVolumeNames = new Set<string>();
   for (const container of [...getListField(spec, 'initContainers'), ...getListField(spec, 'containers')])
@@ -254,7 +255,7 @@ function cleanJob({ draft, object, remarks }: CleanupContext): void {
 
 function cleanSecret({ draft, removed, remarks }: CleanupContext): void {
   if (draft['type'] !== 'kubernetes.io/service-account-token' || draft['data'] === undefined) return;
-  // The old token contains the UID of the old service account. Kubernetes generates a new token if the data
+  // Remove the old token, because it contains the UID of the old service account. Kubernetes generates a new token if the data
   // is missing.
   delete draft['data'];
   removed.push('data');

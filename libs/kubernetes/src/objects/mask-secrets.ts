@@ -19,7 +19,10 @@ const SECRET: Readonly<Record<string, readonly string[]>> = {
   'OAuthAccessToken.oauth.openshift.io': ['authorizeToken', 'refreshToken'],
   'OAuthAuthorizeToken.oauth.openshift.io': ['codeChallenge'],
 };
-/** kubectl and kapp keep a full copy of the object in an annotation, and OpenShift keeps the token of a pull secret there. */
+/**
+ * Annotations that can contain secrets. kubectl and kapp keep a full copy of the object in an annotation, and OpenShift
+ * keeps the token of a pull secret there.
+ */
 const SECRET_ANNOTATIONS = [
   'kubectl.kubernetes.io/last-applied-configuration',
   'kapp.k14s.io/original',

@@ -40,7 +40,7 @@ export function createApiKeyAuthenticator(configs: readonly ApiKeyConfig[]): Api
 const SECRET_BYTES = 32;
 
 interface NewApiKey {
-  /** Shown once and never stored. */
+  /** The API key's token, which is shown once and never stored. */
   readonly token: string;
   /** The hash of the token, which the configuration stores. */
   readonly hash: string;

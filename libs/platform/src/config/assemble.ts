@@ -14,7 +14,7 @@ import { type RetentionInFile } from './schema/retention-schema.ts';
 
 interface AssembleOptions {
   readonly file: string | undefined;
-  /** Where relative paths start. */
+  /** The folder against which relative paths are resolved. */
   readonly folder: string;
   readonly redis: Pick<RedisConfig, 'url' | 'urlFile' | 'source'>;
   readonly unknownVariables: readonly string[];

@@ -19,7 +19,7 @@ export type ValidSections = Partial<FileConfiguration>;
 type RawEntries = Readonly<Record<string, unknown>>;
 
 interface AcrossOptions {
-  /** Where relative paths start. */
+  /** The folder against which relative paths are resolved. */
   readonly folder: string;
   readonly stores: RawEntries;
   readonly clusters: RawEntries;

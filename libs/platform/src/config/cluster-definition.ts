@@ -8,13 +8,16 @@ type ProofScope = (typeof PROOF_SCOPES)[number];
 /** The validation message for `fullEvery` without `proof: all`. */
 export const NEEDS_PROOF = 'needs proof: all. An incremental snapshot must be verified by all members.';
 
-/** How a cluster is reached and when it is backed up. It holds no secret: those are in files, or encrypted beside it. */
+/**
+ * How a cluster is reached and when it is backed up. The definition holds no secrets. They are kept in files, or stored
+ * encrypted beside the definition.
+ */
 export interface ClusterDefinition {
   readonly name: string;
-  /** The store that its backups go to. */
+  /** The store that the cluster's backups go to. */
   readonly store: string;
   readonly endpoints: readonly string[];
-  /** Talk to these endpoints alone, not to the URLs that members advertise. */
+  /** If true, services connect only to `endpoints`, and not to the URLs that members advertise. */
   readonly onlyEndpoints: boolean;
   /** Patterns of the only addresses that services connect to, advertised URLs included. Undefined: any address. */
   readonly allowedEndpoints?: readonly string[] | undefined;
@@ -64,16 +67,16 @@ export interface ClusterTls {
 /** If neither `passwordFile` nor `passwordEnv` is set, the password comes from the cluster's stored credentials. */
 interface ClusterAuth {
   readonly user: string;
-  /** The password is its first line. */
+  /** The file whose first line is the password. */
   readonly passwordFile: string | undefined;
-  /** Only in the configuration file. */
+  /** The environment variable that holds the password. Only the configuration file can set it. */
   readonly passwordEnv: string | undefined;
 }
 
 export interface ClusterSchedule {
-  /** Five fields. */
+  /** A cron expression with five fields. */
   readonly cron: string;
-  /** IANA, such as `Europe/Berlin`. */
+  /** An IANA time zone, such as `Europe/Berlin`. */
   readonly timeZone: string;
   /** The maximum delay of each run. The actual delay is constant per cluster. */
   readonly jitterSeconds: number;

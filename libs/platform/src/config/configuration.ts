@@ -39,7 +39,7 @@ export interface Configuration extends Pick<
 }
 
 export interface RedisConfig extends Pick<File['redis'], 'tls' | 'prefix' | 'allowNoPersistence'> {
-  /** May hold a password. */
+  /** The Redis URL, which may contain a password. */
   readonly url: string;
   /** The file that `url` was read from. */
   readonly urlFile?: string;
@@ -75,13 +75,16 @@ interface RetentionForLabels {
 /** Where S3 credentials come from: files, which are reread periodically, or environment variables. */
 export interface S3SignIn {
   readonly from: 'files' | 'environment';
-  /** Names of files, or of variables. */
+  /**
+   * The name of the file or environment variable that holds the access key id. `secretAccessKey` and `sessionToken`
+   * also name a file or variable.
+   */
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken: string | undefined;
 }
 
-/** With defaults that depend on the machine, or on other settings. */
+/** The `limits` section, including the defaults that depend on the machine or on other settings. */
 export type LimitsConfig = File['limits'] &
   Readonly<Record<'stagingBytesPerStore' | 'stagingBytesPerBackup', number>>;
 
@@ -109,7 +112,7 @@ export function redactConfigurationForLog(config: Configuration): Record<string,
   };
 }
 
-/** The scheme, the host and the port. */
+/** Reduces a webhook URL to its scheme, host and port. */
 export function redactWebhookUrl(url: string): string {
   const { protocol, host } = new URL(url);
   return `${protocol}//${host}`;

@@ -28,7 +28,7 @@ export const credentialsSchema = z
       'Stored encrypted and never returned. An omitted field keeps its stored value, and `null` removes it. After a change of the endpoints, the user or the TLS settings, `key` and `password` must be sent again.',
   });
 
-/** No slash, and no leading dot: the name is used for a file when the attachment is restored. */
+/** An attachment's name may have no slash and no leading dot, because it becomes a file name when the attachment is restored. */
 const attachmentName = z
   .string()
   .max(255)

@@ -189,7 +189,10 @@ function findTimeZoneProblem(timeZone: string): string | undefined {
   }
 }
 
-/** Enough for a schedule that runs on several days of the week. */
+/**
+ * The number of runs that are sampled to find a schedule's shortest interval. It is enough for a schedule that runs on
+ * several days of the week.
+ */
 const RUNS_SAMPLED = 10;
 
 /** The shortest interval between two runs of a schedule, in milliseconds. */

@@ -11,7 +11,10 @@ const NOT_SETTINGS: readonly string[] = ['file', 'isFileEmpty', 'unknownVariable
 
 /** The configuration of a running process. API keys, OpenID groups, webhooks and clusters can be replaced; the rest is fixed. */
 export class LiveConfiguration {
-  /** Its `api`, `clusters` and `webhooks` are getters: read them when they are needed, and do not keep them. */
+  /**
+   * The current configuration. Its `api`, `clusters` and `webhooks` are getters: read them when they are needed, and do
+   * not keep them.
+   */
   readonly view: Configuration;
   /** Why the last version of the file was rejected, while an older one is in use. */
   rejection: string | undefined;

@@ -60,7 +60,7 @@ export function loadConfiguration(
 
 interface ConfigurationFromOptions {
   readonly environment?: Environment;
-  /** Where relative paths start. Default: the working directory. */
+  /** The folder against which relative paths are resolved. Default: the working directory. */
   readonly folder?: string;
 }
 

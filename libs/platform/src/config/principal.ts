@@ -20,7 +20,7 @@ export interface Principal {
   /** Limits access to the clusters that have all of these labels. If undefined, all clusters are accessible. */
   readonly clusters: Readonly<Record<string, string>> | undefined;
   /**
-   * The subfolder of `secrets.folder` for the files of clusters that it registers. If undefined, the whole
+   * The subfolder of `secrets.folder` for the files of clusters that the principal registers. If undefined, the whole
    * folder.
    */
   readonly secretsFolder?: string | undefined;

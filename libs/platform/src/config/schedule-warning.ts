@@ -24,7 +24,10 @@ export function findScheduleMissesRpoWarning(
   return `The schedule leaves up to ${formatDuration(gapSeconds * 1000)} between backups, so it will miss the RPO of ${formatDuration(objectiveSeconds * 1000)}.`;
 }
 
-/** A backup needs time, so a very frequent schedule does not imply an RPO of only two intervals. */
+/**
+ * The lower limit for the RPO that a schedule implies. A backup takes time, so two intervals of a very frequent
+ * schedule would be too short.
+ */
 const MIN_IMPLIED_RPO_SECONDS = 300;
 const MAX_CACHED = 10_000;
 const intervals = new Map<string, number>();

@@ -45,8 +45,9 @@ const envelopeSchema = z.object({
 const storedSchema = envelopeSchema.extend({ full: envelopeSchema.optional() });
 
 /**
- * Encrypted credentials and attachments in Base64, by their SHA-256. The payload is stored beside the envelope, in the store
- * only: every service lists all definitions from Redis often, and needs none of this for that.
+ * Encrypted credentials and attachments in Base64, by their SHA-256. The payload is stored beside the envelope, in the
+ * store only. It is not cached in Redis, because every service often lists all definitions from Redis and does not need
+ * the payload to do so.
  */
 const payloadSchema = z.object({ payload: z.record(z.string(), z.string()) });
 export type SecretsPayload = z.infer<typeof payloadSchema>['payload'];

@@ -70,7 +70,7 @@ function requireEd25519(readKey: () => KeyObject): KeyObject {
   try {
     key = readKey();
   } catch {
-    // OpenSSL's message would not help the user.
+    // OpenSSL's error is omitted, because its message would not help the user.
     throw badKeyError('A key for definitions of clusters is not in PEM form.');
   }
   if (key.asymmetricKeyType !== 'ed25519')

@@ -44,7 +44,10 @@ function decodeEntry(field: string, text: string): RegistryEntry | undefined {
   }
 }
 
-/** Longer than the timeout of a fail-fast connection. A blocking connection would otherwise wait forever. */
+/**
+ * The timeout of the cache's Redis commands, without which a blocking connection would wait forever. It is longer than
+ * the timeout of a fail-fast connection.
+ */
 const REDIS_TIMEOUT_MS = 8000;
 
 /** Sets a field unless it has a newer version. KEYS: registry. ARGV: field, version, value. */

@@ -14,7 +14,7 @@ export interface RegisteredCluster extends ClusterDefinition {
    * configuration file.
    */
   readonly version: number;
-  /** The subfolder of `secrets.folder` to which its files are limited. If undefined, the whole folder. */
+  /** The subfolder of `secrets.folder` to which the cluster's files are limited. If undefined, the whole folder. */
   readonly secretsFolder?: string | undefined;
   /** The API signed the definition. */
   readonly isSigned?: boolean | undefined;

@@ -105,7 +105,7 @@ class Registry implements ClusterRegistry {
       const cluster = await this.#openedDefinitions.open(entry);
       if (cluster !== undefined) return cluster;
     }
-    // The definition may have been signed in the store since it was cached.
+    // If signatures are required, read the definition from its store, because it may have been signed there since it was cached.
     return this.#keys.isRequired && entriesWithName.length > 0 ? this.#readFromKnownStores(name) : undefined;
   }
 
@@ -175,7 +175,8 @@ class Registry implements ClusterRegistry {
   }
 
   async save(input: ClusterRequest, expected?: Expected, author: Author = {}): Promise<RegisteredCluster> {
-    // A configured cluster can have settings that a request cannot, such as files outside the secrets folder.
+    // Reject a cluster from the configuration file before validating the request, because such a cluster can have
+    // settings that a request cannot, such as files outside the secrets folder.
     if (this.#findClusterInConfigFile(input.name) !== undefined)
       throw refusals.definedInFileError(input.name);
     const { name, store } = parseDefinitionFromRequest(input, author);

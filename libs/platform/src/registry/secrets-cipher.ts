@@ -28,9 +28,12 @@ export interface EncryptedAttachment {
   readonly encrypted: Uint8Array;
 }
 
-/** A configuration object has at most 1 MiB, and the definition and its credentials need part of that. */
+/**
+ * The size limit for a cluster's encrypted attachments. A configuration object has at most 1 MiB, and the definition
+ * and its credentials need part of that.
+ */
 const MAX_ENCRYPTED_BYTES = 800 * 1024;
-/** A service may see a replaced key file a minute later than the API does. */
+/** The retry delay, which allows for a service that sees a replaced key file a minute later than the API does. */
 const RETRY_AFTER_MS = 60_000;
 
 /** Encrypts and decrypts the credentials and attachments that are stored beside a cluster's definition. */
@@ -147,7 +150,10 @@ export class SecretsCipher {
     };
   }
 
-  /** One secret per line. The first one encrypts, and each of them decrypts. */
+  /**
+   * Reads the credentials key file, which has one secret per line. The first secret is used to encrypt, and any of them
+   * can decrypt.
+   */
   #readExtraSecrets(): string[] {
     if (this.#keyFile === undefined) return [];
     const lines = readSecretSync(this.#keyFile, 'definitions.credentialsKeyFile').match(/\S.*\S|\S/g) ?? [];

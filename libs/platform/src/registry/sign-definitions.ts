@@ -79,7 +79,7 @@ function toUnsignedDefinition(
       ? undefined
       : { name, number, created, reach: reviewedFields, rawEnvelope };
   } catch (error) {
-    // It needs a newer key epoch, so only a holder of that key can sign it.
+    // Skip a definition that needs a newer key epoch, because only a holder of that key can sign it.
     if (!(error instanceof KlosetStoreError)) throw error;
     return undefined;
   }

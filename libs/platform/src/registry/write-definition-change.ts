@@ -91,7 +91,8 @@ export async function writeDefinitionChange(
     } catch (error) {
       if (!(error instanceof KlosetStoreError) || error.code !== 'store.conflict') throw error;
       if (typeof expected === 'number' || attempt >= MAX_ATTEMPTS) throw refusals.versionConflictError(name);
-      // Retry. An unconditional write goes on top of the other one, and a creation fails in the check above.
+      // Retry after a concurrent write. An unconditional write then supersedes the concurrent one, while a creation
+      // fails the precondition check above.
     }
   }
 }

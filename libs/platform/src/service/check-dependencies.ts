@@ -29,7 +29,7 @@ export { requireUsableConfigurationFile } from './startup-checks.ts';
 /** The result of testing one dependency. */
 export interface DependencyResult {
   readonly kind: 'redis' | 'definitions' | 'openid' | 'store' | 'webhook' | 'cluster';
-  /** Its name in the configuration. */
+  /** The dependency's name in the configuration. */
   readonly name: string | undefined;
   readonly error: unknown;
 }

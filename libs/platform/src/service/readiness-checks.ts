@@ -13,7 +13,7 @@ import { type Boot } from './boot.ts';
 import { type HealthCheck } from '../health/health-registry.ts';
 import { type StorePool } from '../stores/store-pool.ts';
 
-/** Longer than the store pool's own health timeout. */
+/** The timeout of a store's readiness check. It is longer than the store pool's own health timeout. */
 const STORE_TIMEOUT_MS = 8000;
 const STORE_FRESH_MS = 15_000;
 const REDIS_FRESH_MS = 1000;

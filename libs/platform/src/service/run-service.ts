@@ -19,7 +19,7 @@ import { withoutSecrets } from '../logs/redact.ts';
 interface RunOptions {
   /** The command-line arguments, without the program's name. Default: those of `process.argv`. */
   readonly argv?: readonly string[];
-  /** Default: the process's. */
+  /** The environment variables. Default: those of the process. */
   readonly env?: NodeJS.ProcessEnv;
   readonly createApplication?: ApplicationFactory;
   /** See {@link installSignalAndCrashHandlers}. */
@@ -157,7 +157,7 @@ export function installSignalAndCrashHandlers(
 ): void {
   const hasTerminal = process.stdout.isTTY;
   process.on('SIGHUP', () => {
-    // In a terminal, the signal means that the terminal was closed.
+    // In a terminal, SIGHUP means that the terminal was closed.
     if (hasTerminal) stop.ask();
     else if (reload === undefined) log.warn('This service needs a restart to read a new configuration.');
     else reload();

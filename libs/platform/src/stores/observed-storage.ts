@@ -14,7 +14,7 @@ export interface StoreRequest {
   readonly operation: StoreOperation;
   /** The duration. For a listing it excludes the time that the consumer took. */
   readonly ms: number;
-  /** Why it failed. */
+  /** Why the request failed. */
   readonly error?: unknown;
   /** The size of a put that failed. */
   readonly bytes?: number | undefined;

@@ -61,7 +61,7 @@ export function createReopeningStorage(
     )
       return;
     storagePromise = openedStorage = undefined;
-    // Close it in the background, because closing waits for its requests.
+    // Close the lost storage in the background, because closing waits for its requests.
     storage.close().catch(onCloseFailed);
   }
 

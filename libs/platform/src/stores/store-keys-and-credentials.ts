@@ -46,7 +46,8 @@ export class StoreKeys {
   hasKeyFor(purpose: StoreNeed): boolean {
     const role = this.#chooseKeyRole(purpose);
     if (role === undefined) return false;
-    // Services can share a configuration without sharing all of its files.
+    // For maintenance and decryption, also check that a key file exists, because services can share a configuration
+    // without sharing all of its files.
     return (
       purpose === 'read' ||
       purpose === 'backup' ||
@@ -109,7 +110,8 @@ export class StoreKeys {
       return maintenanceKeyFile !== undefined && (fileExists(maintenanceKeyFile) || !hasOwner)
         ? 'keeper'
         : owner;
-    // All services share one configuration, but the maintenance and drill workers do not get the writer key.
+    // Read with another key if the writer key file is missing. All services share one configuration, but the
+    // maintenance and drill workers do not get the writer key.
     if (purpose === 'read' && !fileExists(writerKeyFile)) {
       if (fileExists(maintenanceKeyFile)) return 'keeper';
       if (hasOwner) return 'owner';

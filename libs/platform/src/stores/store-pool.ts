@@ -37,7 +37,7 @@ export interface StorePool {
   readonly names: readonly string[];
   /** @throws PlatformError `store.unknown` */
   config(name: string): StoreConfig;
-  /** Whether a configured key allows this. */
+  /** Whether a configured key of the store allows the given purpose. */
   can(name: string, purpose: StoreNeed): boolean;
   /**
    * Opens a store with the least privileged key that suffices. The result is cached, and key files are reread

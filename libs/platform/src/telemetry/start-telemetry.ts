@@ -73,7 +73,7 @@ export async function startTelemetry(
   };
 }
 
-/** An unavailable collector must not delay shutdown for long. */
+/** Flushes telemetry with a timeout, so that an unavailable collector does not delay shutdown for long. */
 async function flushWithTimeout(
   pendingFlush: Promise<unknown>,
   timeoutMs: number,

@@ -9,7 +9,7 @@ export interface Background {
 }
 
 interface BackgroundOptions {
-  /** For the log. */
+  /** The loop's name in log messages. */
   readonly name: string;
   readonly log: Logger;
   /** The pause between the end of one round and the start of the next. */

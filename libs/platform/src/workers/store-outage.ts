@@ -27,11 +27,11 @@ const IS_TEMPORARY = {
   'storage.busy': true,
   'storage.throttled': true,
   'storage.unsupported': false,
-  // This happens during a rotation of secrets.
+  // Credentials can be rejected temporarily during a rotation of secrets.
   'storage.bad-credentials': true,
   'storage.host-key': false,
   'storage.wrong-region': false,
-  // It clears up when the clock is corrected.
+  // Clock skew clears up when the clock is corrected.
   'storage.clock-skew': true,
   'storage.frozen': false,
   'storage.no-such-tier': false,

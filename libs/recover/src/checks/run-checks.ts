@@ -12,7 +12,10 @@ import { type ApiHost, KubernetesChecks } from './kubernetes-checks.ts';
 const POLL_MS = 2000;
 const REPEAT_NOTE_MS = 5000;
 const TIMEOUT_MS = 300_000;
-/** Without Kubernetes and backup units only etcd is checked, and the caller has usually waited for it. */
+/**
+ * The default timeout if only etcd is checked, because there is no Kubernetes and no backup unit. It is zero, because
+ * the caller has usually waited for etcd already.
+ */
 const ETCD_ONLY_TIMEOUT_MS = 0;
 
 export interface CheckedHost {

@@ -96,7 +96,10 @@ export async function chooseRecoverySource(choice: SourceChoice): Promise<Recove
   }
 }
 
-/** The wrong `--cluster` looks the same as lost data, so `--yes` still needs the snapshot to be named. */
+/**
+ * Chooses the recovery source for an etcd that has lost data. A wrong `--cluster` looks the same as lost data, so a run
+ * with `--yes` must still name the snapshot.
+ */
 function chooseSourceAfterDataLoss(
   { requested, state, commands, ask, explain }: SourceChoice,
   { id, time, revision }: SnapshotSummary,
@@ -194,7 +197,7 @@ export async function askToRestoreNewestWrite({
     (options.reference ?? options.time ?? options.revision ?? options.recoveryPlan) !== undefined;
   if (ask === undefined || hasChosen || [options.yes, options.dryRun, options.json].includes(true))
     return false;
-  // The recovery opens the snapshot again, and then reports any error or warning.
+  // Ignore errors and warnings here, because the recovery opens the snapshot again and reports them then.
   const snapshot = await requireStore()
     .openSnapshot('latest', options.cluster, () => undefined)
     .catch((error: unknown) => {

@@ -35,7 +35,10 @@ export function suggestRecoverForSameHosts(
   return suggestCommand('recover', [], { ssh, ...options, sshProgram, hostRoot });
 }
 
-/** A snapshot of an etcd that has lost its data stops retention until an operator accepts it. */
+/**
+ * Returns instructions for resuming retention. A snapshot of an etcd that has lost its data stops retention until an
+ * operator accepts it.
+ */
 export function describeHowToResumeRetention({ repeatedOptions }: Session, cluster: string): string {
   const { store, storeId, keyFile, passphraseFile } = repeatedOptions;
   const access = { store, storeId, cluster, keyFile, passphraseFile };

@@ -59,7 +59,8 @@ export async function prepareDistributionRestore(
     bumpRevision: options.bumpRevision,
   });
   const { summary } = point.snapshot;
-  // The file contains the bump, because only OpenShift 4.18 and later adds one itself. A second bump is harmless.
+  // The revision bump is written into the snapshot file, because only OpenShift 4.18 and later adds one itself. A
+  // second bump is harmless.
   if (point.bumpRevision > 0) requireNotOpaqueForBump(summary);
   const procedure = (await buildDistributionProcedure(
     host?.member ?? 'talos',

@@ -45,7 +45,7 @@ export async function isBackupOfAnotherCluster(
       .filter(({ name }) => name in authorities)
       .map(({ name, bytes }) => authorities[name] === hash('sha256', bytes)),
   );
-  // Many clusters name their members alike, so a name counts only if the authorities cannot be compared.
+  // Many clusters use the same member names, so names are compared only if the certificate authorities cannot be compared.
   if (authorityMatches.length > 0) return !authorityMatches.includes(true);
   return !storedMembers.some(({ name }) => name !== '' && hostMembers.some((member) => member.name === name));
 }

@@ -73,7 +73,7 @@ export async function planRecovery(
   const hosts = await inspectMembers(session, connected.hosts, snapshot, attached);
   const isOtherCluster =
     snapshot !== undefined && (await isBackupOfAnotherCluster(session, hosts, snapshot, attached));
-  // Another cluster's snapshot says nothing about the members or the lost data of this one.
+  // Another cluster's snapshot says nothing about the members or the lost data of the cluster that is being recovered.
   const sameClusterSnapshot = isOtherCluster ? undefined : snapshot;
   const hostWithNewestData = chooseNewestHost(hosts, sameClusterSnapshot?.summary);
   report.explain(formatHosts(session, hosts, snapshot?.summary, isOtherCluster));

@@ -33,7 +33,7 @@ export interface Undo {
   undoPlan: UndoPlan | undefined;
   /** The highest revision that the recovered cluster has served. */
   readonly servedRevision: number;
-  /** The host whose old data is copied. Undefined if there is no bump, or the copies have been made. */
+  /** The host whose old data is copied. Undefined if there is no revision bump, or the copies have been made. */
   readonly source: Participant | undefined;
   /** How many revisions were written since the recovery. Undefined if that is unknown. */
   readonly discardedRevisions: number | undefined;
@@ -54,7 +54,7 @@ export async function planUndo(session: Session, participants: readonly Particip
   )?.journal;
   if (interruptedJournal !== undefined) {
     const { undoPlan, servedRevision = 0, undone = [] } = interruptedJournal;
-    // An earlier release recorded the undo before it had made the copy.
+    // The old data may still have to be copied, because earlier releases recorded the undo in the journal before making the copy.
     const source = undoPlan !== undefined && !undone.includes('bump') ? participants[sourceIndex] : undefined;
     return { undoPlan, servedRevision, source, oldRevision, discardedRevisions: undefined, laterMembers: [] };
   }
@@ -183,7 +183,7 @@ export function listUndoWarnings(
   const journal = chooseRepresentativeJournal(participants);
   if (!mayHaveServedRecoveredData(journal)) return [];
   const { revision, bumpRevision } = parseJournalPlan(journal);
-  // One member of several may only have lagged behind the others.
+  // Warn about lost data only if all members take part, because a single member may merely have lagged behind the others.
   const hasAllMembers = participants.length === getNewClusterTitleAndMembers(journal).members.size;
   if (hasAllMembers && oldRevision !== undefined && oldRevision < revision) {
     return [

@@ -113,7 +113,10 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
   return reportFailedChecksAndGetExitCode(session, checks);
 }
 
-/** All old control planes stop first, because two of them can have a quorum of their own. etcd allows one learner at a time. */
+/**
+ * Lists the steps of a rejoin. All old control planes stop first, because two of them can have a quorum of their own.
+ * The hosts then join one after another, because etcd allows only one learner at a time.
+ */
 function listRejoinPhases(
   session: Session,
   servingHost: MemberHost,

@@ -48,7 +48,7 @@ export async function restoreSnapshotOnHosts(
   let prediction: Promise<Pick<Journal, 'expected' | 'alarms'>> | undefined;
   await restoreDatabaseFileOnHosts(session, pendingParticipants, 'ready', options, async (destinations) => {
     await writeSnapshotFileToHosts(session, snapshot, destinations);
-    // The prediction is computed while the hosts run etcdutl.
+    // The expected hash and alarms are computed while the hosts run etcdutl.
     prediction = predictHashAndAlarms(session, snapshot, plan.bumpRevision);
     prediction.catch(() => undefined);
   });
@@ -99,7 +99,7 @@ async function writeSnapshotFileToHosts(
   destinations: readonly Destination[],
 ): Promise<void> {
   if (isLocal) {
-    // The plan has shown the warnings already.
+    // Ignore the restore's warnings, because the plan has already shown them.
     await restoreToFile(snapshot, destinations[0]!.file, { progress: report.progress, signal });
     return;
   }

@@ -29,7 +29,8 @@ export async function openRestorePoint(session: Session, request: PointRequest):
   try {
     return await selectAndOpenRestorePoint(session, { reference, cluster, revision, time });
   } catch (error) {
-    // A mistyped cluster name has another error code, whose advice lists the existing names.
+    // Suggest `--from-member` only for `snapshot.none`. A mistyped cluster name has another error code, whose advice
+    // lists the existing names.
     if (!(error instanceof KlosetStoreError) || error.code !== 'snapshot.none') throw error;
     throw new KlosetStoreError(error.code, error.message, {
       advice: `${error.advice ?? ''}\nIf a member's data is still readable, recover from it: add --from-member --cluster NAME.`,
@@ -95,7 +96,7 @@ export async function planRestoreForRecovery(
   );
   const plan = await planRestore({ ...point, warnings: [...point.warnings, ...warnings] }, choices, signal);
   if (plan.bumpRevision > 0 || choices.isBumpFixed === true) return plan;
-  // The journal needs the highest stored revision even without a bump, because `--undo` has a bump of its own.
+  // The journal needs the highest stored revision even without a revision bump, because `--undo` has a bump of its own.
   const storedRevision = await findHighestRevision(point.base.cluster, { signal });
   return { ...plan, highestRevision: Math.max(plan.highestRevision, storedRevision) };
 }

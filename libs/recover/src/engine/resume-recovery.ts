@@ -26,7 +26,10 @@ export function listHostsWithJournal(hosts: readonly Host[], { id }: Journal): P
   );
 }
 
-/** The step `files` is the last one that reads the store. After it, the store is opened only to compare the command with the journal. */
+/**
+ * Whether resuming a recovery needs the store. The step `files` is the last one that reads the store. After that step,
+ * the store is opened only to compare the command with the journal.
+ */
 export function needsStoreToResume(
   session: Session,
   hosts: readonly Host[],

@@ -75,7 +75,7 @@ export interface RecoverRequest {
   readonly withStore: <Result>(work: (store: OwnerStore) => Promise<Result>) => Promise<Result>;
   /** Shows the plan, and rejects unless the operator confirms it. */
   readonly confirm: (plan: string) => Promise<void>;
-  /** Undefined without a terminal. */
+  /** Prompts the operator and returns the answer. Undefined without a terminal. */
   readonly ask: ((question: string) => Promise<string>) | undefined;
   readonly report: RecoverReport;
   readonly signal: AbortSignal;

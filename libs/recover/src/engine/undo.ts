@@ -74,7 +74,7 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
   registerUndoFailureAdvice(session, participants);
   await runPhases(session, phases);
 
-  // Without a bump the hosts return to their old state, which is probably broken, so the checks run only on request.
+  // Without a revision bump, the hosts return to their old state, which is probably broken, so the checks run only on request.
   const isBumped = undo.undoPlan !== undefined;
   const shouldRunChecks = (isBumped && !isLocal) || options.requireChecks === true;
   const checks = shouldRunChecks
@@ -173,7 +173,10 @@ async function listUndoPhases(
   ];
 }
 
-/** Restores one host's old data, with a bump, on every host. An undo must always be possible, so it continues without the bump if that fails. */
+/**
+ * Restores one host's old data, with a revision bump, on every host. An undo must always be possible, so it continues
+ * without the bump if that fails.
+ */
 async function tryRestoreOldDataWithBump(
   session: Session,
   participants: readonly Participant[],

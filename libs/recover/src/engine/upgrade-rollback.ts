@@ -1,7 +1,7 @@
 /*
- * A restore point from before a Kubernetes upgrade belongs under the control plane of that time. This file detects the
- * difference, and plans `--restore-manifests`. etcd's own manifest is never replaced: a newer etcd reads an older
- * snapshot, while an older one could not read the data that `--undo` must be able to restore.
+ * A restore point from before a Kubernetes upgrade should run with the control-plane version from before the upgrade.
+ * This file detects a version difference, and plans `--restore-manifests`. etcd's own manifest is never replaced: a
+ * newer etcd reads an older snapshot, while an older one could not read the data that `--undo` must be able to restore.
  */
 import path from 'node:path';
 import { formatNameList, isKlosetError } from '@etcd-kloset/errors';
@@ -171,7 +171,10 @@ function findManifestRestoreBlocker(
     : `the restore point is from Kubernetes ${version!}, and the manifests of snapshot ${hostFileSet.summary.id} are from ${versionInManifests}`;
 }
 
-/** The mirror pods show the version at the restore point itself, which may be later than the snapshot's attached files. */
+/**
+ * Reads the Kubernetes version from the API servers' mirror pods. They show the version at the restore point itself,
+ * which may be later than the snapshot's attached files.
+ */
 async function readVersionFromApiServerPods(
   snapshot: OpenedSnapshot,
   signal: AbortSignal,

@@ -12,7 +12,7 @@ import { fetchClusterInfoFromPeerPort, isPeerPortListening, resolveTlsPaths } fr
  * at startup.
  */
 const START_MS = 300_000;
-/** Members find each other and elect a leader within seconds. */
+/** How long to wait for the members to find each other and elect a leader, which normally takes seconds. */
 const ELECTION_MS = 60_000;
 const POLL_MS = 250;
 
@@ -51,7 +51,7 @@ export async function checkMemberRecoveredHostByHost(
   const otherMembers = [...members].filter(([name]) => name !== host.name);
   const { recovered, unknown } = await findRecoveredMembers(context, journal, otherMembers);
   const unrecoveredNames = otherMembers.map(([name]) => name).filter((name) => !recovered.includes(name));
-  // A member whose cluster is unknown may already be recovered, unless this host is the first.
+  // Count members whose cluster is unknown as recovered, because they may be, unless this host is the first to be recovered.
   const recoveredCount = recovered.length + (madeOn === host.name ? 0 : unknown.length);
   if (recoveredCount + 1 < quorum) {
     report.note(
@@ -171,7 +171,7 @@ function notServingError(message: string): RecoverError {
 }
 
 /**
- * Connects to this host's member. Returns the error if it refuses, or does not answer within the retry
+ * Connects to this host's member. Returns the error if the member refuses the connection or does not answer within the retry
  * timeout.
  *
  * @param options.others whether the client may also connect to the other members

@@ -47,7 +47,7 @@ interface HostTools {
   /** The best program of the host for restoring the snapshot. */
   readonly restore: string | undefined;
   readonly etcd: string | undefined;
-  /** A program in some image on the host. It is only suggested. */
+  /** A program found in a container image on the host. It is only suggested to the operator, never run. */
   readonly inImage: EtcdTool | undefined;
 }
 
@@ -114,7 +114,7 @@ async function copyTool(files: HostFiles, program: string): Promise<string> {
   return copy;
 }
 
-/** An upper bound for one of etcd's programs. */
+/** An upper bound for the file size of one etcd program. */
 const TOOL_BYTES = 50_000_000;
 
 /**
@@ -141,7 +141,7 @@ async function isFolderUsableForTool(folder: string): Promise<boolean> {
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 });
     await writeFile(probe, '', { mode: 0o700 });
-    // This fails on a file system that is mounted with noexec.
+    // The check for execute permission fails on a file system that is mounted with noexec.
     await access(probe, constants.X_OK);
     const { bavail, bsize } = await statfs(folder);
     return bavail * bsize >= TOOL_BYTES + RESERVED_BYTES;
@@ -161,7 +161,7 @@ function isNotFromImage({ from }: EtcdTool): boolean {
   return from !== 'image';
 }
 
-/** etcdctl can restore snapshots up to version 3.5. */
+/** Whether the program can restore snapshots. etcdctl can do so only up to version 3.5. */
 function canRestore({ program, version }: EtcdTool): boolean {
   if (program === 'etcd') return false;
   return program === 'etcdutl' || parseMinor(version) <= 5;

@@ -15,7 +15,7 @@ export interface MemberCopy {
   readonly file: string;
   /** RFC 3339. */
   readonly writtenAt: string;
-  /** The members of the original. Undefined if they cannot be read. */
+  /** The cluster members that the original data lists. Undefined if they cannot be read. */
   readonly members: readonly KnownMember[] | undefined;
 }
 

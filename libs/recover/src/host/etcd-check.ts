@@ -14,7 +14,7 @@ import { fetchClusterInfoFromPeerPort, resolveTlsPaths } from './probe-peer-port
 
 export interface EtcdCheck {
   readonly check: Check;
-  /** Hexadecimal. Undefined if etcd did not answer. */
+  /** The cluster id in hexadecimal. Undefined if etcd did not answer. */
   readonly clusterId?: string;
 }
 

@@ -14,12 +14,15 @@ import { type HostReport } from '../host-context.ts';
 import { isFolder, type RecoverableMember } from './member-folders.ts';
 import { runsOnHostItself, runOnHost } from './run-on-host.ts';
 
-/** The kubelet scans its manifest folder every 20 seconds, and gives a pod another 30 to stop. */
+/**
+ * How long to wait for etcd and the control plane to stop. The kubelet scans its manifest folder every 20 seconds, and
+ * gives a pod another 30 seconds to stop.
+ */
 const STOP_MS = 180_000;
 const POLL_MS = 250;
 /**
- * How long etcd gets to stop before it is killed with SIGKILL. A leader would spend many seconds on transferring
- * leadership to members that are stopping too, and its write-ahead log makes a kill safe.
+ * How long etcd gets to stop before it is killed with SIGKILL. The period is short, because a leader would spend many
+ * seconds on transferring leadership to members that are stopping too. etcd's write-ahead log makes a kill safe.
  */
 const ETCD_GRACE_MS = 2000;
 
@@ -101,7 +104,7 @@ async function terminateStaticPodProcesses(
       if (STATELESS_PROCESS_NAMES.includes(name)) process.kill(pid, 'SIGKILL');
       else if (name === 'etcd') process.kill(pid, isEtcdGracePeriodOver ? 'SIGKILL' : 'SIGTERM');
     } catch {
-      // The process has ended by itself, or the kubelet will end it.
+      // Ignore the failure: either the process has already exited, or the kubelet will terminate it.
     }
   }
 }
@@ -133,7 +136,7 @@ export async function startEtcd({ files, member, signal }: MemberContext): Promi
   // etcd's own manifest is the last in the list.
   const etcdManifest = member.unit === undefined ? member.manifests.at(-1) : undefined;
   if (etcdManifest !== undefined) await enableStaticPod(files, member, etcdManifest);
-  // A kubelet remembers crashes of the old pods, and would delay their start by up to five minutes.
+  // Restart the kubelet, because it remembers crashes of the old pods and would delay their start by up to five minutes.
   if (member.manifests.length > 0 && runsOnHostItself(files))
     await runOnHost('systemctl', ['restart', 'kubelet'], signal);
   if (member.unit !== undefined) await startUnit(files, member.unit, signal);

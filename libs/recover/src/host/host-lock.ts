@@ -13,16 +13,19 @@ import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
 import { MISSED_PINGS, PING_MS } from '../ssh/message-frames.ts';
 
-/** An agent that lost its connection without noticing holds the lock until it has missed its pings. */
+/**
+ * How long to wait for the host lock. An agent that lost its connection without noticing holds the lock until it has
+ * missed `MISSED_PINGS` pings.
+ */
 const WAIT_MS = (MISSED_PINGS + 4) * PING_MS;
 const ANSWER_MS = 1000;
 
 interface LockHolder {
-  /** Such as `root@workstation`. */
+  /** The operator who holds the lock, such as `root@workstation`. */
   readonly operator: string;
-  /** RFC 3339. */
+  /** When the lock was taken, in RFC 3339 format. */
   readonly since: string;
-  /** Changes for as long as the holder's operator is connected. */
+  /** A number that keeps changing while the operator who holds the lock is connected. */
   readonly heartbeat: number;
 }
 
@@ -68,7 +71,8 @@ async function tryListen(address: string, describe: () => LockHolder): Promise<S
     await once(server, 'listening');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return undefined;
-    // Only Linux has abstract sockets, and only Linux hosts are recovered in place.
+    // Ignore other errors and continue without a lock. Only Linux has abstract sockets, but only Linux hosts are
+    // recovered in place.
   }
   return server;
 }

@@ -1,4 +1,7 @@
-/* Everything that the engine can ask of a host. It calls the local host directly, and the others through their agents. */
+/*
+ * Everything that the engine can ask of a host. The engine calls the local host directly, and other hosts through their
+ * agents.
+ */
 import { hash } from 'node:crypto';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -96,7 +99,10 @@ function createInspectOperations(context: HostContext) {
     /** @returns where a program of this name should be uploaded */
     placeTool: async (name: string) => path.join(await makeToolFolder(files), name),
     identifyTool: (file: string) => findRestoreTool(file, signal),
-    /** Attached files can contain private keys, so the caller may leave their content out. */
+    /**
+     * Compares attached files with the host's files. The caller may omit their content, because they can contain
+     * private keys.
+     */
     async compareFiles(attachedFiles: readonly AttachedFile[]) {
       const {
         missing: missingFiles,
@@ -126,7 +132,7 @@ function createRecoveryOperations(context: HostContext) {
   return {
     async writeJournal(journal: Journal): Promise<Journal> {
       await writeJournal(files, journal);
-      // A recovery replaces an interrupted --rejoin.
+      // Remove the state of an interrupted --rejoin, because the recovery supersedes it.
       await joining.removeJoinState(files);
       return journal;
     },

@@ -62,7 +62,8 @@ export function createHostProbes(context: HostContext): HostProbes {
     async getFromApiServer({ server, path }) {
       try {
         const { ca, cert, key, server: endpoint } = (await readKubeconfig(files, ADMIN_KUBECONFIG))!;
-        // An API server's certificate always has the name `kubernetes`, but not its loopback address.
+        // Verify a local API server under the name `kubernetes`. Its certificate always has that name, but lacks the
+        // loopback address.
         const serverNameOption = server === endpoint ? {} : { servername: 'kubernetes' };
         return await httpsGet(`${server}${path}`, { ca, cert, key, ...serverNameOption, signal });
       } catch (error) {
@@ -79,7 +80,7 @@ export function createHostProbes(context: HostContext): HostProbes {
   };
 }
 
-/** Only the names of nodes are needed, and a whole Node object is large. */
+/** Requests only metadata, because only the names of nodes are needed and a whole Node object is large. */
 const ONLY_METADATA = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
 function httpsGet(url: string, options: https.RequestOptions): Promise<ApiAnswer> {

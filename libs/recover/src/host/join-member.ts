@@ -110,7 +110,10 @@ export async function moveSyncedDataIntoPlace(
     await moveEtcdFilesOutOfSubfolder(folder, getRecoveryFolderNames(id).ready);
 }
 
-/** etcd refuses membership changes for some seconds after a member has connected, and a promotion until the learner is in sync. */
+/**
+ * How long to retry a membership change. etcd refuses changes for some seconds after a member has connected, and
+ * refuses a promotion until the learner is in sync.
+ */
 const MEMBERSHIP_CHANGE_TIMEOUT_MS = 120_000;
 
 /**

@@ -72,7 +72,7 @@ export interface UndoPlan extends NewClusterOptions {
 /** The options of `etcdutl` that must be the same on all members. */
 export interface NewClusterOptions {
   readonly token: string;
-  /** In the form of `--initial-cluster`. */
+  /** The members of the new cluster, in the form of `--initial-cluster`. */
   readonly members: string;
   readonly bumpRevision: number;
 }

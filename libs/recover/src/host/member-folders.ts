@@ -47,7 +47,7 @@ export function withDataInSubfolder(member: RecoverableMember, name: string): Re
   };
 }
 
-/** Returns the data directory, and the WAL directory if it is outside that, as paths of this process. */
+/** Returns the data directory, and the WAL directory if it is outside the data directory, as paths that this process can open. */
 export function listDataAndWalFolders(files: HostFiles, member: RecoverableMember): string[] {
   const dataDir = resolveHostPath(files, member.dataDir);
   if (member.walDir === undefined) return [dataDir.here];
@@ -75,8 +75,8 @@ export async function moveEtcdFilesIntoSubfolder(folder: string, name: string): 
           await moveStrayEntryAside(openedFolder, entry);
         else await rename(path.join(openedFolder, entry), path.join(openedSubfolder, entry));
       }
-      // The journal may be on another disk. After a power cut it must not record a move that this disk has
-      // lost.
+      // Flush the move now, because the journal may be on another disk. After a power failure, the journal must not
+      // record a move that this disk has lost.
       await syncFolder(openedSubfolder);
     });
     await syncFolder(openedFolder);

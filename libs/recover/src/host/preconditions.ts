@@ -8,7 +8,7 @@ import { RecoverError } from '../errors.ts';
 import { listDataAndWalFolders, isFolder, type RecoverableMember } from './member-folders.ts';
 
 /**
- * Rejects a mount point inside the data directory. It would be moved aside with the old data, and mounted
+ * Rejects a mount point inside the data directory. The mount point would be moved aside with the old data, and mounted
  * over the new data at the next boot, which could pair an old write-ahead log with the new database.
  *
  * @throws RecoverError `recover.host-failed`

@@ -89,7 +89,7 @@ export async function isPeerPortListening(peerUrls: readonly string[]): Promise<
   });
 }
 
-/** Translates the host's paths of a client certificate to paths of this process. */
+/** Translates the host's paths of a client certificate to paths that this process can open. */
 export function resolveTlsPaths(files: HostFiles, tls: HostTls | undefined): EtcdTls | undefined {
   if (tls === undefined) return undefined;
   const toLocalPath = (file: string): string => resolveHostPath(files, file).here;

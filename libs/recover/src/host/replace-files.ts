@@ -33,8 +33,9 @@ export async function stageReplacements(
 }
 
 /**
- * kubeadm 1.34 moves the container runtime's socket from the kubelet's flags into its configuration. The flags are not
- * restored, so the older configuration must get that setting.
+ * Copies the host's current container runtime endpoint into the kubelet configuration from the backup. kubeadm 1.34
+ * moves this setting from the kubelet's flags into its configuration. The flags are not restored, so an older
+ * configuration needs the setting added.
  */
 async function withCurrentRuntimeEndpoint(files: HostFiles, config: Uint8Array): Promise<Uint8Array> {
   const currentConfig = await readIfExists(resolveHostPath(files, `/${KUBELET_CONFIG}`).here);

@@ -46,7 +46,7 @@ export function selectAttachmentsForHost(
 }
 
 /**
- * Writes the files and records them for `--undo`. @param recoveryId its id, or undefined if there is no journal
+ * Writes the files and records them for `--undo`. @param recoveryId the id of the recovery, or undefined if there is no journal
  */
 export async function restoreAttachedFiles(
   context: Pick<HostContext, 'files' | 'report'>,
@@ -82,8 +82,7 @@ export async function restoreAttachedFiles(
 }
 
 /**
- * The record of restored files. It is separate from the journal, because a blank host gets its files before
- * it has one.
+ * The record of restored files. It is separate from the journal, because a blank host gets its files before it has a journal.
  */
 interface RestoredFilesRecord {
   readonly recovery?: string | undefined;
@@ -101,7 +100,7 @@ function readRestoredFilesRecord({ root }: HostFiles): RestoredFilesRecord | und
 /**
  * Returns the names of the files that a recovery has restored.
  *
- * @param recoveryId its id, or undefined for files that were restored without a journal
+ * @param recoveryId the id of the recovery, or undefined for files that were restored without a journal
  */
 export function listRestoredFiles(files: HostFiles, recoveryId: string | undefined): string[] {
   const record = readRestoredFilesRecord(files);

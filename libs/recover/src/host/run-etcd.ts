@@ -12,11 +12,12 @@ export const COMMON_FLAGS = [
   '--logger=zap',
   // Clients could read everything without authentication, so they get only a socket in the private working directory.
   '--listen-client-urls=unix://localhost:0',
-  // The member's own quota may be above the default, and exceeding the default would raise an alarm that stays in the data.
+  // Disable the quota. The member's own quota may be above the default, and exceeding the default would raise an alarm
+  // that stays in the data.
   '--quota-backend-bytes=-1',
 ];
 
-/** Enough to fetch a database of 8 GB over a slow link. */
+/** How long etcd may take to become ready. This is enough to fetch a database of 8 GB over a slow link. */
 const TIMEOUT_MS = 1_800_000;
 
 /**
@@ -32,7 +33,7 @@ export async function runEtcdUntilReady(
 ): Promise<string | undefined> {
   signal.throwIfAborted();
   const cwd = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-'));
-  // etcd also takes its flags from ETCD_* variables.
+  // Remove the ETCD_* variables from the environment, because etcd would read them as flags.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('ETCD_')));
   const child = spawn(etcd, [...flags, ...COMMON_FLAGS], {
     stdio: ['ignore', 'ignore', 'pipe'],

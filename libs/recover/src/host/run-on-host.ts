@@ -24,7 +24,7 @@ export async function runOnHost(
       resolve({ ok: error === null, stdout, stderr: (stderr || (error?.message ?? '')).trim().slice(-500) });
     });
   });
-  // Ctrl-C also ends the child, which must be reported as an interrupt and not as its failure.
+  // Ctrl-C also ends the child process. Report that as an interrupt, not as a failure of the child.
   signal?.throwIfAborted();
   return result;
 }

@@ -147,7 +147,7 @@ async function writeKubeadmConfig(
       apiVersion,
       kind: 'ClusterConfiguration',
       apiServer: { certSANs: certSans },
-      // Without a version kubeadm asks the internet for one.
+      // Set the version explicitly, because kubeadm would otherwise look it up on the internet.
       kubernetesVersion: (await runKubeadm(['version', '-o', 'short'], signal)).trim(),
       controlPlaneEndpoint: endpoint?.replace(/^https:\/\//, ''),
     },

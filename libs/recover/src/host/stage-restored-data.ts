@@ -56,8 +56,7 @@ async function prepareRestoreFolders(
 }
 
 /**
- * Returns the WAL directory relative to the data directory, if it is inside that but not at the default
- * place.
+ * Returns the WAL directory relative to the data directory, if it is inside the data directory but not in the default location.
  */
 function findNestedWalDir(files: HostFiles, { dataDir, walDir }: RecoverableMember): string | undefined {
   if (walDir === undefined) return undefined;

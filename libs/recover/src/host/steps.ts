@@ -70,21 +70,25 @@ const RECOVERY_STEPS = {
     (isHostByHost === true ? checkMemberRecoveredHostByHost : checkMemberStartedWithOthers)(context, journal),
   clients: async (context, { journal }): Promise<undefined> => {
     await startControlPlanePods({ files: context.files, member: journal.host }, async () => {
-      // Without a quorum, the API server stays unhealthy until more hosts are recovered.
+      // Wait for the API server only if etcd is serving. Without a quorum, the API server stays unhealthy until more
+      // hosts are recovered.
       if (journal.isServing === true && runsOnHostItself(context.files))
         await waitForApiServer(createHostProbes(context), context);
     });
   },
 } as const satisfies Record<string, Step>;
 
-/** A recovery moves no data before its step `stop` is done, so the undo of such a recovery only starts etcd again. */
+/**
+ * The steps of an undo. A recovery moves no data until its `stop` step is done, so undoing a recovery that was
+ * interrupted earlier only starts etcd again.
+ */
 const UNDO_STEPS = {
   stop: async (context, request): Promise<undefined> => {
     if (request.journal.done.includes('stop')) await stop(context, request);
   },
   aside: async (context, request): Promise<undefined> => {
     const { done: completedSteps, host, id } = request.journal;
-    // An interrupted recovery may not have moved the old data yet.
+    // Skip this step if the recovery was interrupted before it finished moving the old data aside.
     if (!completedSteps.includes('aside')) return;
     await stop(context, request);
     for (const folder of listDataAndWalFolders(context.files, host))

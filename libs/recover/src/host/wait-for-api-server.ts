@@ -7,7 +7,7 @@ const POLL_MS = 500;
 
 /**
  * Waits until this host's API server is healthy. The wait only saves time later, so it also ends without an error if
- * the server cannot be asked or takes too long. The checks after the recovery report such a server.
+ * the server cannot be asked or takes too long. The checks after the recovery report an unhealthy API server.
  */
 export async function waitForApiServer(
   probes: Pick<HostProbes, 'findKubernetes' | 'getFromApiServer'>,

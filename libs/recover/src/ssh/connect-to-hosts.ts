@@ -11,7 +11,7 @@ export interface UnreachableHost {
 }
 
 export interface ConnectedHosts<Operations> {
-  /** At least one, in the order given. `name` is the ssh destination. */
+  /** The connected hosts, in the order given. There is at least one. `name` is the ssh destination. */
   readonly hosts: readonly { readonly name: string; readonly run: Operations }[];
   readonly unreachable: readonly UnreachableHost[];
 }

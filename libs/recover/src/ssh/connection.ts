@@ -135,7 +135,7 @@ export class SshConnection<Operations extends object> {
       '--host-root',
       hostRoot,
     ]);
-    // The PATH of sudo or of a shell without a login can lack kubeadm and ctr.
+    // Extend PATH, because under sudo or in a non-login shell it can lack the folders of kubeadm and ctr.
     const startAgentScript = `PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; unset NODE_OPTIONS; exec ${agentCommandLine}`;
     if (
       (await waits.waitFor(name, sendInput(startAgentScript, USE_RELEASE_ARCHIVE))) !==

@@ -27,14 +27,15 @@ export type Reply =
   | { readonly report: keyof HostReport; readonly text: string };
 
 const HEADER_BYTES = 8;
-/** Attached files are the largest messages, with at most 64 MiB. */
+/** The size limit for a frame. The largest messages carry attached files, which total at most 64 MiB. */
 const MAX_FRAME_BYTES = 128 * 1024 * 1024;
 
 /** Encodes JSON values, dates and byte arrays. */
 export function encodeFrame(message: Request | Reply): Uint8Array[] {
   const binaries: Uint8Array[] = [];
   let binaryBytes = 0;
-  // A replacer of JSON.stringify would be too late: a Buffer's toJSON has copied it into an array by then.
+  // Encode values before calling JSON.stringify. A replacer would run too late, after a Buffer's toJSON has copied the
+  // bytes into an array.
   const encodeValue = (value: unknown): unknown => {
     if (value instanceof Date) return { $date: value.getTime() };
     if (value instanceof Uint8Array) {
@@ -52,7 +53,7 @@ export function encodeFrame(message: Request | Reply): Uint8Array[] {
   return [Buffer.concat([header, json]), ...binaries];
 }
 
-/** Reads lines and frames from a stream. Both return undefined at its end. */
+/** Reads lines and frames from a stream. Both kinds of read return undefined at the end of the stream. */
 export class FrameReader {
   readonly #source: AsyncIterator<Buffer>;
   #parts: Buffer[] = [];

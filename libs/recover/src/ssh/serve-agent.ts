@@ -16,7 +16,7 @@ import {
 /** How long running operations get to finish after the connection has ended. Any of them can be resumed later. */
 const GRACE_MS = 10_000;
 
-/** The operations of an agent. Each takes at most one argument, and both that and the result are plain data. */
+/** The operations of an agent. Each takes at most one argument, and both the argument and the result are plain data. */
 export type AgentOperations = Record<string, (argument: never) => Promise<unknown>>;
 
 export interface AgentOptions extends Pick<HostContext, 'files' | 'signal'> {

@@ -10,7 +10,7 @@ const BLOCK_BYTES = 4 * 1024 * 1024;
 const BLOCKS_IN_FLIGHT = 3;
 
 function compress(bytes: Uint8Array): Promise<Buffer> {
-  // The default chunk size of 16 kB doubles the processor time.
+  // Use the block size as the chunk size, because the default of 16 kB doubles the CPU time.
   const options = { chunkSize: BLOCK_BYTES, params: { [constants.ZSTD_c_compressionLevel]: 1 } };
   return promisify(zstdCompress)(bytes, options);
 }

@@ -18,7 +18,7 @@ type AuthRows = ReadonlyMap<string, readonly PlainBucketRow[]>;
 
 export interface AuthState {
   readonly enabled: boolean;
-  /** etcd increases it whenever a user, a role or a password changes. */
+  /** The authentication revision, which etcd increases whenever a user, a role or a password changes. */
   readonly revision: number;
   readonly users: readonly AuthUser[];
 }
@@ -30,7 +30,7 @@ export type LiveAuthState =
   /** etcd is down, has no quorum, or cannot be asked. */
   | { readonly status: 'unknown'; readonly revision?: undefined; readonly error?: EtcdError };
 
-/** Returns undefined for an opaque snapshot. It needs the owner key. */
+/** Reads the authentication state of a snapshot, which requires the owner key. Returns undefined for an opaque snapshot. */
 export async function readAuthState(snapshot: OpenedSnapshot): Promise<AuthState | undefined> {
   return snapshot.summary.encoding === 'opaque' ? undefined : parseAuthState(await readAuthRows(snapshot));
 }

@@ -51,7 +51,10 @@ interface Source {
 const MAX_SNAPSHOTS_SEARCHED = 100;
 const MAX_USER_NAMES_SHOWN = 5;
 
-/** It needs the owner key. @throws KlosetStoreError, StorageError */
+/**
+ * Decides which users, roles and passwords the restored cluster gets. Requires the owner key. @throws KlosetStoreError,
+ * StorageError
+ */
 export async function planAuthentication(
   snapshot: OpenedSnapshot,
   { users, destination, live }: AuthenticationRequest,

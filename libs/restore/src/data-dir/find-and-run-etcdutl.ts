@@ -10,7 +10,7 @@ import { SnapshotOperationError, getNohupSpawnOptions } from '@etcd-kloset/snaps
 export interface RestoreTool {
   readonly path: string;
   readonly program: 'etcdutl' | 'etcdctl';
-  /** Such as 3.5.16. */
+  /** The program's version, such as 3.5.16. */
   readonly version: string;
   /** Whether it supports `--bump-revision` and `--mark-compacted`. */
   readonly canBumpRevision: boolean;
@@ -116,7 +116,7 @@ export function formatMinorVersion({ major, minor }: EtcdMinor): string {
   return `${major}.${minor}`;
 }
 
-/** How much output is kept. etcd's tools normally print far less. */
+/** The size limit for the output that is kept from a tool. etcd's tools normally print far less. */
 const MAX_OUTPUT = 1024 * 1024;
 
 /**

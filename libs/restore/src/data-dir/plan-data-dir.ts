@@ -58,7 +58,7 @@ export interface DataDirPlan {
   readonly notes: readonly string[];
 }
 
-/** A revision is an int64, but JavaScript numbers are exact only up to this value. */
+/** The largest allowed revision bump. A revision is an int64, but JavaScript numbers are exact only up to this value. */
 const MAX_BUMP = Number.MAX_SAFE_INTEGER;
 
 /**
@@ -196,8 +196,7 @@ function resolveMemberAndInitialCluster(
       ? undefined
       : parsePeerUrls(options.initialAdvertisePeerUrls);
   if (options.initialCluster === undefined) {
-    // etcd's default initial cluster is one member named "default". A different name or URL requires an
-    // explicit one.
+    // etcd's default initial cluster is one member named "default". A different name or URL requires an explicit initial cluster.
     if (name === undefined && peerUrls === undefined) {
       return { name, initialCluster: undefined, peerUrls };
     }
@@ -276,7 +275,10 @@ export function collectDataDirNotices(
   };
 }
 
-/** Members that are restored with different tokens form separate clusters that reject each other. */
+/**
+ * Warns if the token of a multi-member cluster was generated, because members that are restored with different tokens
+ * form separate clusters that reject each other.
+ */
 function listGeneratedTokenWarnings(
   { initialClusterToken }: Omit<DataDirOptions, 'dataDir'>,
   choices: RestoreChoices,
@@ -289,7 +291,10 @@ function listGeneratedTokenWarnings(
   ];
 }
 
-/** An opaque snapshot does not reveal whether it is from Kubernetes, so a missing bump would go unnoticed. */
+/**
+ * Warns if no bump option is given for an opaque snapshot. The snapshot does not reveal whether it is from Kubernetes,
+ * so a missing bump would otherwise go unnoticed.
+ */
 function listMissingBumpWarnings(
   { encoding, kubernetes }: Summary,
   { bumpRevision, markCompacted }: Omit<DataDirOptions, 'dataDir'>,
@@ -318,7 +323,10 @@ function listBumpNotes(summary: Summary, options: Omit<DataDirOptions, 'dataDir'
   ];
 }
 
-/** Restoring several members without --initial-cluster would create a separate cluster for each. */
+/**
+ * Warns if a snapshot of a multi-member cluster is restored without --initial-cluster, because each restored member
+ * would form a separate cluster.
+ */
 export function listSingleMemberWarnings(
   { etcd }: Pick<Summary, 'etcd'>,
   { initialCluster }: Pick<DataDirOptions, 'initialCluster'>,
@@ -357,8 +365,8 @@ function listToolNewerThanSnapshotNotes(summary: Summary, { program, version }: 
 }
 
 /**
- * etcdctl 3.4 leaves old members in the database, from which etcd 3.6 reads its membership. 3.5.26 and later
- * fix this.
+ * Returns an upgrade note if the restore uses etcdctl 3.4, which leaves old members in the database. etcd 3.6 reads its
+ * membership from the database. Running etcd 3.5.26 or a later 3.5 release first fixes the problem.
  */
 function listEtcdctl34StaleMemberNotes({ program, version }: RestoreTool): string[] {
   if (program !== 'etcdctl' || parseMinorVersion(version)?.minor !== 4) return [];

@@ -72,14 +72,14 @@ export async function readNonKeyBuckets(snapshot: OpenedSnapshot): Promise<Plain
 
 /** A member as recorded in etcd's database. A member that never started has no name. */
 export interface KnownMember {
-  /** Hexadecimal. */
+  /** The member id in hexadecimal. */
   readonly id: string;
   readonly name: string;
   readonly learner: boolean;
   readonly peerUrls: readonly string[];
 }
 
-/** As etcd writes it (server/etcdserver/api/membership/member.go). */
+/** A member in the format that etcd stores in its database (server/etcdserver/api/membership/member.go). */
 interface StoredMember {
   readonly name?: string;
   readonly peerURLs?: string[] | null;
@@ -177,7 +177,7 @@ function* findRaftRecords(bytes: Buffer, { start, pattern }: RaftRecord): Genera
 }
 
 export interface StoredAlarm {
-  /** Hexadecimal, as etcd prints it. */
+  /** The member id in hexadecimal, as etcd prints it. */
   readonly memberId: string;
   /** `NOSPACE`, `CORRUPT`, or the number of an unknown alarm type. */
   readonly alarm: string;
@@ -206,7 +206,7 @@ function parseVarintFields(message: Uint8Array): ReadonlyMap<bigint, bigint> {
   };
   while (offset < message.length) {
     const tag = readVarint();
-    // Another wire type must come from a newer etcd. Return the fields read so far.
+    // A wire type other than varint can only come from a newer etcd. Return the fields read so far.
     if ((tag & 7n) !== 0n) break;
     fields.set(tag >> 3n, readVarint());
   }

@@ -270,8 +270,8 @@ async function chownStaged(
     if (!exists) await lchown(staged, owner.uid, owner.gid);
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
-    // Only root can change owners. Another user keeps the files, as in a volume that is writable through its
-    // group.
+    // Only root can change owners. When another user runs the restore, for example in a group-writable volume, that
+    // user remains the owner of the files.
     if (code === 'EPERM' && process.geteuid?.() !== 0) return;
     throw new SnapshotOperationError(
       'restore.data-dir-failed',

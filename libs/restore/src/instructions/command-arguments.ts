@@ -21,7 +21,7 @@ export interface OwnerKeyDescription {
 }
 
 /**
- * Builds the store arguments of a command. They include the id, so that a new host cannot accept a different
+ * Builds the store arguments of a command. They include the store's id, so that a new host cannot accept a different
  * store.
  */
 export function buildStoreAndKeyArguments({

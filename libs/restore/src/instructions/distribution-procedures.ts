@@ -5,7 +5,7 @@ import { shellCommand } from '@etcd-kloset/snapshot-io';
 /** The snapshot that the distribution's own tool will restore. */
 interface HandedSnapshot {
   readonly id: string;
-  /** When it was taken, in ISO 8601. */
+  /** When the snapshot was taken, in ISO 8601. */
   readonly time: string;
 }
 
@@ -198,7 +198,10 @@ const WAIT_FOR_OPERATOR: HandoverStep = {
 
 const SCRIPTS = '/usr/local/bin';
 
-/** Up to 4.17 the etcd operator installs one restore script. From 4.18 on it installs two more. */
+/**
+ * Whether the host has the restore scripts of OpenShift 4.17 or earlier. Up to 4.17 the etcd operator installs one
+ * script. From 4.18 on it installs two more.
+ */
 async function hasPre418OpenshiftScripts(hostHasFile: (file: string) => Promise<boolean>): Promise<boolean> {
   return (
     (await hostHasFile(`${SCRIPTS}/cluster-restore.sh`)) && !(await hostHasFile(`${SCRIPTS}/disable-etcd.sh`))

@@ -18,7 +18,7 @@ import { listRestoreRunProcedures } from './restore-run-manifest.ts';
 
 interface RecoveryHost {
   readonly name: string;
-  /** The address at which other members reach it. */
+  /** The address at which other members reach this host. */
   readonly address: string | undefined;
   readonly peerUrls: readonly string[];
 }

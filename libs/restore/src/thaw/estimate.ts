@@ -89,7 +89,7 @@ export function listRetrievalsToSpeedUp({ cold }: Pick<ThawPlan, 'cold'>, tier: 
 
 /**
  * Selects the chunks to request again while waiting. These are the frozen chunks and, only once all are
- * thawed, the copies that expire too soon. Extending those at every poll would be charged each time, and a
+ * thawed, the copies that expire too soon. Extending the copies at every poll would be charged each time, and a
  * one-day copy would still expire before a two-day retrieval finishes.
  */
 export function listChunksToRequestAgain(cold: readonly ColdChunk[], now = new Date()): ColdChunk[] {
@@ -207,7 +207,7 @@ export interface PriceList {
   readonly currency: string;
   /** The origin of the prices, which is shown with the estimate. */
   readonly source: string;
-  /** Such as `2026-05`. */
+  /** The date of the prices, such as `2026-05`. */
   readonly asOf: string;
   /** The price of storing a thawed copy, per GB and month. */
   readonly copyGbMonth: number;

@@ -53,7 +53,7 @@ export function listSnapshotChunks(
     for (const { digest, objectSize } of map.rowChunks) wantedChunks.set(digest, objectSize);
     for (const { digest, size } of map.bucketChunks) wantedChunks.set(digest, size);
   }
-  // The map does not list the chunks of attachments.
+  // Take the chunks of attachments from the summary, because the snapshot's map does not list them.
   if (attachments) {
     const intactFiles = summary.attachments.filter(({ name }) => loss?.files.includes(name) !== true);
     for (const digest of intactFiles.flatMap(({ chunks }) => chunks)) {

@@ -87,7 +87,7 @@ export function requireThawable(plan: ThawPlan, parameters: ThawParameters): voi
   requireSupportedTier(plan, parameters);
 }
 
-/** Avoids paying for the retrieval of a snapshot that cannot be restored. */
+/** Throws if any chunk is missing, to avoid paying for the retrieval of a snapshot that cannot be restored. */
 function requireNoMissingChunks({ absent }: ThawPlan): void {
   if (absent.length === 0) return;
   const ellipsis = absent.length > 3 ? ', …' : '';
@@ -114,9 +114,9 @@ function requireSupportedTier(plan: ThawPlan, parameters: ThawParameters): void 
 interface WaitThawedOptions {
   readonly signal?: AbortSignal | undefined;
   readonly progress?: ((progress: Progress & { readonly stage: 'thaw' }) => void) | undefined;
-  /** The first polling interval. Each later one is 50% longer. Default: 2,000. */
+  /** The first polling interval, in milliseconds. Each later one is 50% longer. Default: 2,000. */
   readonly firstPauseMs?: number;
-  /** Default: 600,000. */
+  /** The longest polling interval, in milliseconds. Default: 600,000. */
   readonly longestPauseMs?: number;
 }
 

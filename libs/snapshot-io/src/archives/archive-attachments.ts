@@ -4,7 +4,7 @@ import { type AttachmentFile, MAX_ATTACHED_BYTES } from '../attachments/validate
 import { isSafeAttachmentName } from '../attachments/safe-name.ts';
 import { PackedError } from './decompress.ts';
 
-/** A real snapshot archive has far fewer files than this. */
+/** The maximum number of entries in an archive. A real snapshot archive has far fewer. */
 export const MAX_ENTRIES = 1000;
 
 /** Collects the files that an archive holds besides its database, such as RKE's `.rkestate`. They become attachments. */
@@ -26,7 +26,7 @@ export class ArchiveFiles {
 
   /** Reads `parts` only if the file can be attached. */
   async add(entryName: string, size: number, parts: AsyncIterable<Uint8Array>): Promise<void> {
-    // RKE writes absolute names.
+    // Remove the leading slash, because RKE writes absolute names.
     const name = path.posix.normalize(entryName).replace(/^\//, '');
     if (!isSafeAttachmentName(name)) this.recordSkippedFile(entryName, 'unsafe name');
     else if (this.#names.has(name)) this.recordSkippedFile(entryName, 'another attachment has this name');

@@ -14,7 +14,7 @@ export type Parts = AsyncGenerator<Uint8Array, void, undefined>;
 
 /**
  * LZW has no magic number. But every database starts with the same bytes, so its compressed form does too.
- * These are for Go's `compress/lzw` with the least significant bit first, which etcd-backup-restore uses.
+ * These bytes are the output of Go's `compress/lzw` with the least significant bit first, which etcd-backup-restore uses.
  */
 const LZW_OF_DATABASE = [0x00, 0x01, 0x08];
 
@@ -58,7 +58,10 @@ export async function* decompressParts(packed: Parts, packing: Exclude<Packing, 
   else yield* translateUnpackingErrors(pipeThroughDecompressor(packed, packing));
 }
 
-/** Reads a file or a pipe to its end. The handle's own stream would close the handle when it is abandoned. */
+/**
+ * Reads a file or a pipe to its end. It avoids the handle's own read stream, because abandoning that stream would close
+ * the handle.
+ */
 export async function* readFileInParts(handle: FileHandle): Parts {
   const buffer = Buffer.allocUnsafe(PART_BYTES);
   for (;;) {

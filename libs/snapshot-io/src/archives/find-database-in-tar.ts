@@ -37,7 +37,7 @@ export async function findDatabaseInTar(archive: Parts, otherFiles: ArchiveFiles
       if (inspectDatabaseHead(head).is !== 'something-else') return { header, parts };
       if (header.type === 'file') await otherFiles.add(header.name, header.size, parts);
       else otherFiles.recordSkippedFile(header.name, 'not a regular file');
-      // The next entry comes only when this one has been read to its end.
+      // Drain this entry, because the extractor yields the next one only after this one has been read to its end.
       while ((await parts.next()).done !== true);
     }
     return undefined;

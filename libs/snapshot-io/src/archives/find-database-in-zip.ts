@@ -13,7 +13,7 @@ import {
 /** The database in an archive. */
 export interface ArchiveEntry {
   readonly name: string;
-  /** Its modification time. */
+  /** The modification time of the archive entry. */
   readonly kept: Date;
   readonly size: number;
   /** @throws PackedError */

@@ -20,11 +20,11 @@ export type AttachPreset = 'kubeadm' | 'k3s' | 'rke2' | 'openshift';
 
 /** Absolute paths of files and folders, without the leading slash. */
 export interface PresetPaths {
-  /** A host that has none of these runs another distribution. */
+  /** The paths that identify the distribution. A host that has none of them runs another distribution. */
   readonly essential: readonly string[];
-  /** The backup warns if one of these is missing. */
+  /** The paths that a host normally has. The backup warns if one is missing. */
   readonly usual: readonly string[];
-  /** These are attached if they exist. */
+  /** Optional paths, which are attached if they exist. */
   readonly possible: readonly string[];
   /**
    * Files that the API server is configured to read. They are required: without them it cannot start or
@@ -69,14 +69,14 @@ async function findKubeadmPaths(host: HostFiles, malformedFileErrors: HostError[
     await readManifestFolder(host, manifestsFolder, problems),
     problems,
   );
-  // A malformed manifest may be that of the API server.
+  // If no API server was found, report the malformed manifests, because one of them may be the API server's.
   if (apiServer === undefined) problems.forEach(recordMalformedFile);
   return {
     essential: [`${KUBERNETES}/pki`],
     usual: [
       toAttachmentName(manifestsFolder),
       ...['admin', 'controller-manager', 'scheduler', 'kubelet'].map((name) => `${KUBERNETES}/${name}.conf`),
-      // Without these the kubelet starts no static pod.
+      // Without the following files, the kubelet starts no static pod.
       `${KUBELET}/config.yaml`,
       `${KUBELET}/kubeadm-flags.env`,
       // kubelet.conf refers to this file after a certificate renewal. The older certificates beside it are

@@ -35,7 +35,7 @@ export function createChunkReader<Done>(
 ): (digest: string) => Promise<Done> {
   const { ring, id } = cluster;
   const privateKeys = ring.epochs.map(({ epoch }) => [epoch, ring.dataPrivateKey(epoch)] as const);
-  // The map does not list the chunks of attachments.
+  // The snapshot's map does not list the chunks of attachments, so their size limit is `MAX_ATTACHMENT_CHUNK_BYTES`.
   const sizes = new Map([
     ...map.rowChunks.map(({ digest, objectSize }) => [digest, objectSize] as const),
     ...map.bucketChunks.map(({ digest, size }) => [digest, size] as const),
@@ -61,8 +61,8 @@ export interface ChunkWork extends Pick<WorkerThreads, 'openChunk'> {
 }
 
 /**
- * Does the work in the main thread, using Node's thread pool for hashing and decompression. It suits an
- * otherwise idle process, because starting a worker thread takes as long as opening a dozen chunks.
+ * Opens chunks and hashes the restored file in the main thread, using Node's thread pool for hashing and decompression.
+ * It suits an otherwise idle process, because starting a worker thread takes as long as opening a dozen chunks.
  */
 export const mainThreadWork: ChunkWork = {
   openChunk: async (job: OpenJob): Promise<OpenedChunk> => {

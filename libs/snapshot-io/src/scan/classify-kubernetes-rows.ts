@@ -233,8 +233,8 @@ function findExpectedKeyPaths(bytes: Uint8Array, { start, end }: Span): Expected
     const group = CUSTOM.exec(readValueHead())?.[1];
     return group === undefined ? undefined : { names: [group], partsBelow: 2 };
   }
-  // An encrypted value hides its type. Nearly every cluster that encrypts includes these two namespaced
-  // resources.
+  // An encrypted value hides its type, so assume one of two resources. Nearly every cluster that encrypts includes
+  // these two namespaced resources.
   if (startsWith(bytes, start, end, ENCRYPTED) && ENCRYPTED_WHOLE.test(readValueHead()))
     return { names: ['secrets', 'configmaps'], partsBelow: 2 };
   return undefined;

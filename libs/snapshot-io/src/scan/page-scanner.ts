@@ -28,7 +28,7 @@ import { corruptSpoolError } from '../errors.ts';
 
 const BRANCH_PAGE = 1;
 const LEAF_PAGE = 2;
-/** A longer leaf is left to the tree walk, so that the scanner never buffers more than this. */
+/** The largest leaf that the scanner buffers. Larger leaves are left to the tree walk. */
 const MAX_LEAF_BYTES = 32 * 1024 * 1024;
 
 /** A leaf whose rows are already in the row log. */
@@ -121,7 +121,7 @@ export class PageScanner {
     try {
       this.#pageSize = readMeta(bytes.subarray(0, META_AREA_BYTES)).pageSize;
     } catch {
-      // The tree walk reads the same meta pages and reports the error.
+      // Do not report the invalid meta pages here, because the tree walk reads them too and reports the error.
       this.#hasInvalidMeta = true;
     }
   }

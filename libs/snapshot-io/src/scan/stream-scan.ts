@@ -81,8 +81,8 @@ export class StreamScan {
 }
 
 /**
- * The buckets other than `key` are small in any real etcd. A file that exceeds this is stored as an opaque
- * snapshot.
+ * The size limit for the buckets other than `key`, which are small in any real etcd. A file that exceeds the limit is
+ * stored as an opaque snapshot.
  */
 const MAX_OTHER_BYTES = 64 * 1024 * 1024;
 const KEY_BUCKET = 'key';
@@ -265,8 +265,7 @@ interface Tally {
 }
 
 /**
- * Totals the rows and checks that their revisions strictly ascend, which a put and a tombstone of one
- * revision would not.
+ * Totals the rows and checks that their revisions strictly ascend. A put and a tombstone with the same revision fail this check.
  */
 function tallyRowsAndCheckOrder(runs: RowRuns, digester: RowDigester): Tally {
   let bytes = 0;

@@ -13,7 +13,7 @@ const HEAP_MB = {
    * accumulate in proportion to it.
    */
   chunks: 128,
-  /** Scanning the largest clusters needs more. */
+  /** The scan thread has a higher heap limit, which it needs for the largest clusters. */
   scan: 512,
 } as const;
 export type ThreadKind = keyof typeof HEAP_MB;

@@ -76,7 +76,7 @@ export interface DigestJob {
   readonly kind: 'digest';
   /** Identifies the stream. */
   readonly stream: number;
-  /** Their whole buffer is transferred to the thread and then returned, so nothing else may use it. */
+  /** The bytes to hash. Their whole buffer is transferred to the thread and then returned, so nothing else may use it. */
   readonly bytes: Uint8Array<ArrayBuffer>;
 }
 

@@ -23,7 +23,7 @@ import {
 interface Thread {
   readonly kind: ThreadKind;
   readonly worker: Worker;
-  /** Whether it is scanning a stream that has not ended. */
+  /** Whether the thread is scanning a stream that has not ended. */
   scans: boolean;
   /** The number of unanswered jobs. */
   jobs: number;
@@ -181,7 +181,7 @@ export class WorkerThreads {
   async #submit(job: ThreadJob, transfer: ArrayBuffer[] = []): Promise<JobResult> {
     let thread: Thread | undefined;
     while (thread === undefined) {
-      // Check this before choosing a thread, so that none is started after a failure.
+      // Check for a failure before choosing a thread, so that no thread is started after a failure.
       if (this.#failure !== undefined) throw this.#failure;
       thread = this.#pickThread();
       if (thread === undefined) await new Promise<void>((resolve) => this.#queue.push(resolve));

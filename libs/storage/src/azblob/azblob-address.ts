@@ -52,7 +52,10 @@ export const badAddressError = createAddressErrorFactory('azblob://container/pre
 
 const ACCESS_TIERS = ['Hot', 'Cool', 'Cold', 'Archive'] as const;
 
-/** Azure allows 1,024 characters in a blob name, and object names need up to 512 of them. */
+/**
+ * The maximum length of the store's prefix. Azure allows 1,024 characters in a blob name, and object names need up to
+ * 512 of them.
+ */
 const MAX_PREFIX_LENGTH = 500;
 
 /**
@@ -144,7 +147,7 @@ function parsePrefix({ pathname }: URL, text: string): string {
   const path = pathname.replace(/^\/|\/+$/g, '');
   if (hasDotSegment(text)) throw badAddressError('its prefix has . or .. in it');
   if (path === '') return '';
-  // Clients disagree on how to treat a path segment that ends with a dot.
+  // Reject a path segment that ends with a dot, because clients disagree on how to treat it.
   const hasValidSegments = path.split('/').every((segment) => /^[A-Za-z0-9._-]*[A-Za-z0-9_-]$/.test(segment));
   if (!hasValidSegments || path.length > MAX_PREFIX_LENGTH)
     throw badAddressError('its prefix is not valid', 'Use letters, digits and ._- between single slashes.');

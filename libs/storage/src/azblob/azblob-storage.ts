@@ -28,7 +28,7 @@ export function createAzblobStorage(azure: AzblobConnection): Storage {
     cold: createArchiveTierAccess(azure),
     lock: createBlobLock(azure),
     versions: createBlobVersions(azure),
-    // Lifecycle rules are only available through Azure's management API.
+    // Report the lifecycle rules as unknown, because they are only available through Azure's management API.
     lifecycle: { rules: () => Promise.resolve(undefined) },
 
     async put(name, parts, { signal } = {}) {

@@ -114,7 +114,7 @@ async function verifyLockEnforcement(
     0,
     async (abortSignal) =>
       azure.container.getProperties({ abortSignal }).catch((error: unknown) => {
-        // A SAS token for a container is not allowed to read the container's own properties.
+        // Tolerate HTTP 403, because a SAS token for a container is not allowed to read the container's own properties.
         if (getHttpStatus(error) === 403) return undefined;
         throw error;
       }),

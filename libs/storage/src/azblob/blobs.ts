@@ -69,8 +69,8 @@ export async function putBlobIfAbsent(
         return 'created';
       } catch (error) {
         if (getErrorCode(error) === 'BlobAlreadyExists') return 'exists';
-        // An existing blob may also cause other errors: it is archived, locked or leased, or the credentials
-        // may not overwrite.
+        // Check whether the blob exists, because an existing blob can also cause these statuses: it may be archived,
+        // locked or leased, or the credentials may lack permission to overwrite it.
         const mayExist = [403, 409, 412].includes(getHttpStatus(error) ?? 0);
         const properties =
           mayExist && (await readBlobProperties(azure, name, undefined, abortSignal).catch(() => undefined));
@@ -83,7 +83,8 @@ export async function putBlobIfAbsent(
     await azure.request(`lock ${name}`, signal, 0, async (abortSignal) => {
       const properties = await readBlobProperties(azure, name, undefined, abortSignal);
       const isLocked = properties?.immutabilityPolicyMode?.toLowerCase() === 'locked';
-      // An existing blob may have been locked by an earlier attempt whose response was lost.
+      // Only a newly created blob shows whether an upload locks its policy. An existing blob may have been locked by an
+      // earlier attempt whose response was lost.
       if (outcome === 'created') azure.locksAtPut = isLocked;
       if (!isLocked) await getBlobClient(azure, name).setImmutabilityPolicy(policy, { abortSignal });
     });

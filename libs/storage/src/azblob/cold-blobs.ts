@@ -56,7 +56,7 @@ export function createArchiveTierAccess(azure: AzblobConnection): ColdObjects {
   };
 }
 
-/** Azure cannot rehydrate a previous version in place. The user has to copy it. */
+/** Rejects a previous version of a blob, because Azure cannot rehydrate it in place. The user has to copy that version. */
 async function requireCurrentVersion(
   azure: AzblobConnection,
   name: string,

@@ -144,7 +144,7 @@ export async function listVersions(
   do {
     const page = await listPage(azure, name, marker, signal, true);
     for (const { name: blobName, versionId, isCurrentVersion, properties } of page.items) {
-      // The listing also contains longer names with this prefix.
+      // Skip other blobs, because the listing also contains longer names that start with this name.
       if (blobName !== name) continue;
       versions.push({
         version: versionId ?? '',

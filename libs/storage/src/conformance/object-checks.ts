@@ -139,7 +139,7 @@ export const putChecks: readonly Check[] = [
   {
     title: 'keeps a large object whole',
     async run({ storage }) {
-      // This is more than any backend reads or writes in one call.
+      // The object is larger than any backend reads or writes in one call.
       const parts = Array.from({ length: 24 }, () => randomBytes(mebibyte));
       assert.equal(await storage.put('large', parts), 'created');
       assert.equal((await storage.stat('large'))?.size, 24 * mebibyte);

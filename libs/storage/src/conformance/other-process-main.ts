@@ -13,7 +13,10 @@ import { bytesForRacingWriter } from './check.ts';
 /** The number of concurrent puts, as in a backup. */
 const concurrentPuts = 4;
 
-/** More objects than any check waits for. The limit lets a slower reader finish reading all of them. */
+/**
+ * The maximum number of objects to write, which is more than any check waits for. The limit lets a slower reader finish
+ * reading all of them.
+ */
 const maxObjects = 60;
 
 async function runPutsOnStartSignal(storage: Storage, id: string, count: number): Promise<void> {

@@ -62,7 +62,8 @@ export const raceChecks: readonly Check[] = [
       const [writer, readerState] = [{ done: false }, { done: false }];
       let verifiedCount = 0;
       const writing = (async () => {
-        // On a busy server, the reader's first listing may take longer than all twelve puts.
+        // Keep writing until the reader has verified an object, because on a busy server its first listing may take
+        // longer than the first twelve puts.
         for (let at = 0; !readerState.done && (at < 12 || (verifiedCount === 0 && at < 500)); at += 1)
           await storage.put(watchedObjectName(at), bytes);
       })().finally(() => (writer.done = true));

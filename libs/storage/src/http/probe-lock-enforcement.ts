@@ -46,7 +46,8 @@ export function newProbeObjectName(): string {
  */
 const LOCK_SECONDS = [2, 10];
 /**
- * The attempts to delete the test object afterwards, because a lock may expire slightly late on the server.
+ * How many times to try deleting the test object after the test. Retries are needed because a lock may expire slightly
+ * late on the server.
  */
 const MAX_ATTEMPTS = 4;
 
@@ -90,7 +91,7 @@ async function probeLockWithDuration(
     return { enforced: false, reason: 'the server keeps no versions', isLockable: false };
   const survivedOverwrite = await probe.exists(firstVersion);
   const wasDeletionRefused = !(await probe.remove(firstVersion));
-  // The server's clock may be up to a second ahead of its `Date` headers.
+  // Allow a margin of one second, because the server's clock may be up to a second ahead of its `Date` headers.
   const wasTriedBeforeExpiry = clock.now() + 1000 < lockedUntil.getTime();
   await sleep(Math.max(0, lockedUntil.getTime() - clock.now()), undefined, { signal });
   const wasRemovedAfterExpiry =

@@ -152,7 +152,10 @@ export function createAdaptiveLimiter(
 ): AdaptiveSlots {
   const slots = new Semaphore(maxRequests);
   let successes = 0;
-  /** Counts the reductions. Requests that started before the latest one do not affect the limit again. */
+  /**
+   * Counts how often the concurrency limit was reduced. Requests that started before the latest reduction do not affect
+   * the limit again.
+   */
   let slowdownCount = 0;
 
   return {

@@ -70,7 +70,7 @@ export async function listFolders(tree: FileTree, prefix: string): Promise<strin
     .map((entry) => entry.slice(0, -1))
     .filter(isValidNameSegment);
   await tree.assertRootUnchanged();
-  // Network file systems may return an entry twice while a folder changes.
+  // Remove duplicates, because network file systems may return an entry twice while a folder changes.
   return [...new Set(names)].sort();
 }
 

@@ -138,7 +138,8 @@ export async function deleteObject(tree: FileTree, name: string): Promise<void> 
 export async function removeEmptyFolder(tree: FileTree, prefix: string): Promise<void> {
   const folder = path.join(tree.root, prefix.slice(0, -1));
   if (prefix === '' || !(await tree.folders.exists(folder))) return;
-  // The usual failure is that the folder has objects. SFTP reports that like any other, and a folder that stays does no harm.
+  // Ignore failures, because a leftover folder does no harm. The usual cause is that the folder is not empty, which
+  // SFTP does not distinguish from other failures.
   await Promise.allSettled([tree.disk.removeFolder(folder)]);
   tree.folders.forget(folder);
 }

@@ -96,7 +96,7 @@ async function makeFolder(disk: Disk, folder: string): Promise<'made' | 'exists'
   }
 }
 
-/** For file systems such as /proc, where mkdir fails with ENOENT although the parent exists. */
+/** Creates the error for file systems such as /proc, where mkdir fails with ENOENT although the parent exists. */
 function cannotCreateError(folder: string): StorageError {
   return new StorageError('storage.missing', `The store folder ${folder} cannot be created there.`, {
     advice: 'Give a folder on a disk that you can write to.',

@@ -151,7 +151,10 @@ async function linkIntoPlace(tree: FileTree, temporary: string, target: string):
   }
 }
 
-/** On NFS the reply to a link can be lost, and the repeated request then finds its own link. */
+/**
+ * Whether the target is the same file as the temporary file. On NFS the reply to a link request can be lost, so the
+ * repeated request finds the link that the first one created.
+ */
 async function isSameFile(tree: FileTree, temporary: string, target: string): Promise<boolean> {
   try {
     const [temporaryStats, targetStats] = await Promise.all([

@@ -42,7 +42,7 @@ async function makeTemporaryFolder(tree: FileTree): Promise<void> {
   await tree.folders.ensure(tree.temporaryFolder);
 }
 
-/** Removes a file, and ignores it if another process has already done so. */
+/** Removes a file, and succeeds even if another process has already removed it. */
 export async function unlinkIfExists(tree: FileTree, filePath: string): Promise<void> {
   try {
     await tree.disk.unlink(filePath);
@@ -61,8 +61,8 @@ export async function discardTemporaryFile(
 }
 
 /**
- * Runs `work` with a new temporary file. If `work` fails, the file is closed and removed. Otherwise that is
- * the caller's job.
+ * Runs `work` with a new temporary file. If `work` fails, the file is closed and removed. If `work` succeeds, the
+ * caller must close and remove the file.
  */
 export async function withTemporaryFile<T>(
   tree: FileTree,

@@ -24,12 +24,15 @@ export function limitResponseSize(client: S3Client, maxBytes: number): void {
         if (!isObject && answer.body instanceof Readable) answer.body = limitBodySize(answer.body, maxBytes);
         return result;
       },
-    // The lowest priority sees the response before the SDK parses it.
+    // Use the lowest priority, so that this middleware sees the response before the SDK parses it.
     { step: 'deserialize', name: 'klosetBoundedAnswers', priority: 'low' },
   );
 }
 
-/** The SDK needs about 250 bytes of memory for each tag that it parses. A page of 1,000 versions has 30,000 tags. */
+/**
+ * The maximum number of XML tags in a response. The SDK needs about 250 bytes of memory for each tag that it parses. A
+ * page of 1,000 versions has 30,000 tags.
+ */
 const MAX_XML_TAGS = 100_000;
 
 function limitBodySize(body: Readable, maxBytes: number): Readable {

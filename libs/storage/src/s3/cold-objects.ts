@@ -43,7 +43,7 @@ function parseRetrievalState(answer: HeadObjectCommandOutput, now: number): Warm
   if (/ongoing-request="false"/.test(answer.Restore ?? '')) {
     const date = new Date(/expiry-date="([^"]+)"/.exec(answer.Restore!)?.[1] ?? '');
     const thawedUntil = Number.isNaN(date.getTime()) ? undefined : date;
-    // The server keeps reporting an expired copy for a while.
+    // Check the expiry date, because the server keeps reporting an expired copy for a while.
     if (thawedUntil === undefined || thawedUntil.getTime() > now)
       return { state: 'thawed', storageClass, until: thawedUntil };
   }
@@ -97,7 +97,7 @@ async function interpretThawError(
   const code = (error as Error).name;
   if (code === 'RestoreAlreadyInProgress') return 'under-way';
   // These errors may mean that the object needs no retrieval, but servers also use them for other problems.
-  // Check its state.
+  // Check the object's state to find out.
   const mayBeReadable = code === 'InvalidObjectState' || code === 'ObjectAlreadyInActiveTierError';
   if (!mayBeReadable && getHttpStatus(error) !== 400) return undefined;
   const answer = await headObject(s3, key, version, abortSignal);

@@ -22,7 +22,7 @@ export function createCredentialProvider(
   address: S3Address,
   requestHandler: AwsRequestHandler,
 ): AwsCredentialIdentityProvider {
-  // The SDK would otherwise read each credentials file only once in the life of the process.
+  // Bypass the SDK's file cache, with which each credentials file would be read only once in the life of the process.
   const init = {
     logger: SILENT,
     ignoreCache: true,
@@ -33,7 +33,7 @@ export function createCredentialProvider(
 }
 
 /**
- * Gives the SDK a home folder, because it fails without one. It falls back to `USERPROFILE`, which nothing
+ * Gives the SDK a home folder, because it fails without one. The SDK falls back to `USERPROFILE`, which nothing
  * else on Linux or macOS reads.
  */
 export function ensureHomeVariable(): void {
@@ -60,7 +60,10 @@ function readTrimmedEnvironmentCredentials({ profile }: S3Address): OpenOptions[
   return () => Promise.resolve(credentials);
 }
 
-/** The options for the second attempt. The SDK's first attempt times out after one second. */
+/**
+ * The options for the second request to the metadata service, with the timeout in milliseconds. The SDK's first attempt
+ * times out after one second.
+ */
 const SECOND_ATTEMPT = { timeout: 5000, maxRetries: 0 };
 const CONNECT_MS = 1000;
 
@@ -96,8 +99,8 @@ function createDefaultChainWithRetry(init: DefaultProviderInit): AwsCredentialId
 }
 
 /**
- * Whether the chain reached the metadata service. That comes last, and an expired SSO profile ends the chain
- * earlier.
+ * Whether the chain reached the metadata service. The metadata service is the last credential provider in the chain, so
+ * an expired SSO profile ends the chain before it.
  */
 function didChainReachMetadataService(error: unknown): boolean {
   return /from any providers|container metadata/.test(getMessage(error));

@@ -21,7 +21,7 @@ export async function resolveS3Access(url: string): Promise<S3Access> {
     const { accessKeyId, secretAccessKey, sessionToken, expiration } = await s3.client.config.credentials();
     const endpoint = address.endpoint ?? profile.endpoint;
     const region = await s3.client.config.region();
-    // For another server, us-east-1 is only a guess, which the server may correct.
+    // For a server other than AWS, omit the region us-east-1, because it is only a guess that the server may correct.
     const isRegionGuessed = endpoint !== undefined && region === 'us-east-1';
     const parameters = {
       region: isRegionGuessed ? undefined : region,

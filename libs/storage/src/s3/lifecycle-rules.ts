@@ -15,7 +15,7 @@ import { getHttpStatus } from './s3-error.ts';
  */
 const MIN_TRANSITION_BYTES = 128 * 1024;
 
-/** A bucket has at most 1,000 Intelligent-Tiering configurations. */
+/** The maximum number of listing pages to read. A bucket has at most 1,000 Intelligent-Tiering configurations. */
 const MAX_PAGES = 100;
 
 /**

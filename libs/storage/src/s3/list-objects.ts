@@ -25,10 +25,10 @@ export async function* listObjects(
       // This check also stops a server that returns the same page forever.
       if (lastName !== undefined && name <= lastName) throw badListingError(prefix, 'is not sorted');
       lastName = name;
-      // Some servers ignore `StartAfter`.
+      // Skip earlier names here too, because some servers ignore `StartAfter`.
       if (after !== undefined && name <= after) continue;
       if (name.split('/').every(isValidNameSegment)) {
-        // Some servers list milliseconds, but `stat` can report only whole seconds.
+        // Drop the milliseconds that some servers list, because `stat` can report only whole seconds.
         modifiedAt.setUTCMilliseconds(0);
         yield { name, size, modified: modifiedAt, storageClass: normalizeStorageClass(StorageClass) };
       }

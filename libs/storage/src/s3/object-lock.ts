@@ -89,7 +89,7 @@ async function extendVersionLock(
   try {
     const lock = await readRetention(s3, key, version, abortSignal);
     const isLongEnough = lock?.until !== undefined && lock.until >= until;
-    // Setting a retention date would replace a hold and so end it.
+    // Leave a held version unchanged, because setting a retention date would replace the hold and so end it.
     const isHeld = lock?.mode === 'event-hold' || lock?.mode === 'unknown';
     if (!isLongEnough && !isHeld)
       await putRetention(s3, key, version, chooseLockMode(s3, lock), until, abortSignal);

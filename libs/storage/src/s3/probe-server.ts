@@ -6,7 +6,10 @@ import { isStorageError, StorageError } from '../storage-error.ts';
 /** The names of the test objects, in byte order. The first one gets the storage class of chunks. */
 const NAMES = ['a/chunks/a', 'b/a', 'b/b', 'c'];
 const CONTENTS = Buffer.from('etcd-kloset');
-/** Backups refuse to commit if clocks differ by more. */
+/**
+ * The largest tolerated difference between the local clock and the server's. Backups refuse to commit if the clocks
+ * differ by more.
+ */
 const MAX_CLOCK_DIFFERENCE_MS = 5 * 60_000;
 
 /**
@@ -40,7 +43,7 @@ export async function verifyServerCompatibility(probeStorage: Storage, url: stri
 
   const writtenNames: string[] = [];
   try {
-    // The reverse order reveals a server that sorts by time.
+    // Upload in reverse name order, to detect a server that sorts listings by time.
     for (const name of NAMES.toReversed()) {
       await expectResult('create new objects', probeStorage.put(name, CONTENTS), 'created');
       writtenNames.push(name);

@@ -74,7 +74,7 @@ export async function putObject(
     if ((await headObject(s3, s3.address.prefix + name, undefined, abortSignal)) !== undefined)
       return 'exists';
     await s3.client.send(new PutObjectCommand(input), { abortSignal });
-    // The same put succeeded without the condition, so the server does not support it.
+    // The put succeeded once If-None-Match was omitted, so the server does not support that header.
     if (wasConditionRejected) traits.putsIfAbsent = false;
     return 'created';
   });
@@ -95,7 +95,7 @@ async function sendConditionalPut(
     return 'created';
   } catch (error) {
     if (getHttpStatus(error) === 412) return 'exists';
-    // If the server is known to support the condition, the error has another cause.
+    // Blame the error on If-None-Match only if the server is not already known to support that header.
     if (traits.putsIfAbsent !== true && mayBeHeaderRejection(error)) return 'not-heeded';
     throw error;
   }

@@ -3,7 +3,10 @@ import { type AwsCredentialIdentity } from '@smithy/types';
 import { isError } from '../http/error-descriptions.ts';
 import { getHttpStatus, isCredentialsRejection } from './s3-error.ts';
 
-/** Restricted credentials are denied routinely, and a renewal may call STS, so such a denial renews them only this often. */
+/**
+ * The minimum interval between credential renewals that an AccessDenied error triggers. Restricted credentials are
+ * denied routinely, and each renewal may call STS.
+ */
 const DENIAL_INTERVAL_MS = 60_000;
 
 /**
@@ -17,7 +20,8 @@ export function addCredentialRenewalMiddleware(client: S3Client): void {
   function shouldRenew(error: unknown): boolean {
     if (isCredentialsRejection(error)) return true;
     if (getHttpStatus(error) !== 403) return false;
-    // The response to a HEAD request has no error code that would tell a revoked key from a missing permission.
+    // Renew immediately unless the error is an explicit AccessDenied. The response to a HEAD request has no error code
+    // that would distinguish a revoked key from a missing permission.
     if (isError(error) && error.name !== 'AccessDenied') return true;
     if (performance.now() - lastDenialRenewalMs < DENIAL_INTERVAL_MS) return false;
     lastDenialRenewalMs = performance.now();

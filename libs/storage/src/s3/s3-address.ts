@@ -53,7 +53,7 @@ const badAddressError = createAddressErrorFactory('s3://bucket/prefix?region=eu-
 
 /** Allows AWS's current bucket names and the older forms that other servers still accept. */
 const bucketPattern = /^[a-z0-9][a-z0-9._-]{1,61}[a-z0-9]$/i;
-/** S3 allows 1,024 bytes in a key, and object names need up to 512 of them. */
+/** The maximum length of the store's prefix. S3 allows 1,024 bytes in a key, and object names need up to 512 of them. */
 const MAX_PREFIX_LENGTH = 500;
 
 /**

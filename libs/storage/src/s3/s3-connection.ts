@@ -129,7 +129,7 @@ function createRegionResolver(
       try {
         return await config.region();
       } catch (error) {
-        // The AWS CLI reads this variable, and the SDK does not.
+        // Read AWS_DEFAULT_REGION here, because the AWS CLI honours it but the SDK does not.
         const fallback = process.env['AWS_DEFAULT_REGION'];
         if (fallback) return (guessedRegion = fallback);
         if (endpoint === undefined && (await configuredEndpoint()) === undefined) throw error;
@@ -139,7 +139,7 @@ function createRegionResolver(
     learnFrom(error) {
       const correctRegion = guessedRegion === undefined ? undefined : findCorrectRegion(error);
       if (correctRegion === undefined) return false;
-      // A concurrent request may already have set this, but this request still needs a retry.
+      // A concurrent request may already have corrected the region, but this request still needs a retry.
       guessedRegion = correctRegion;
       return true;
     },

@@ -47,8 +47,8 @@ export async function listAuthMethods(address: SftpAddress): Promise<AnyAuthMeth
   if (address.passwordFile !== undefined) {
     const password = await readSecret(address.passwordFile);
     methods.push({ type: 'password', username, password });
-    // Many servers only accept a password this way. A prompt with several questions cannot be answered with a
-    // password.
+    // Many servers accept a password only through keyboard-interactive authentication. A prompt with several questions
+    // cannot be answered with a password.
     methods.push({
       type: 'keyboard-interactive',
       username,

@@ -48,7 +48,8 @@ export function createConnectionPool(connect: () => Promise<SftpConnection>): Co
   /** Opens another connection in the background. The current request does not wait for it. */
   function growPool(): void {
     if (connections.length >= MAX_CONNECTIONS || performance.now() < growthPausedUntilMs) return;
-    // Some servers allow fewer connections. The existing ones then do all the work.
+    // Ignore a failure, because some servers allow fewer connections than the pool does. The existing connections then
+    // handle all requests.
     startOrJoinConnectAttempt().catch(() => undefined);
   }
 

@@ -83,7 +83,7 @@ function createPinnedHostCheck(address: SftpAddress, fingerprint: string): HostC
 async function readKnownHosts(file: string, isNamedInAddress: boolean): Promise<string> {
   try {
     const bytes = await readFile(file);
-    // Comments may be in any encoding.
+    // Fall back to Latin-1, because comments in a known_hosts file may be in any encoding.
     return decodeText(bytes) ?? bytes.toString('latin1');
   } catch (cause) {
     if (!isNamedInAddress && (cause as NodeJS.ErrnoException).code === 'ENOENT') return '';

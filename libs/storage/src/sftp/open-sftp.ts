@@ -52,7 +52,8 @@ function getLocalUserName(): string {
 async function resolveRoot(path: string, connection: SftpConnection): Promise<string> {
   if (!path.startsWith('~/')) return path;
   const homePath = await runOperation(connection, 'realpath', (client) => client.cwd());
-  // The library returns an empty path when the server has no such folder. The store must not end up below / then.
+  // The library returns an empty path when the server has no such folder. Reject an empty path, which would place the
+  // store under `/`.
   if (homePath === '') {
     throw new StorageError('storage.missing', "The user's home folder does not exist on the SFTP server.", {
       advice: 'Give the absolute path of the store, without /~/.',

@@ -82,7 +82,8 @@ export async function resolveSftpAddress(text: string, localUser: string): Promi
   const target = { host: parsedAddress.host, user: decodeURIComponent(url.username), port: url.port };
   const sshConfig = await readSshConfig(target, localUser);
   const { user = parsedAddress.user, port = parsedAddress.port } = sshConfig;
-  // ssh prints host names in lower case. A known store is recognised by its canonical address, so the spelling must stay.
+  // Keep the address's spelling of the host name, which ssh prints in lower case, because a known store is recognised
+  // by its canonical address.
   const host =
     sshConfig.host === parsedAddress.host.toLowerCase()
       ? parsedAddress.host

@@ -42,7 +42,7 @@ export const DEFAULT_LIMITS: SftpLimits = {
   keepAliveMs: 10_000,
   silenceMs: 120_000,
   closeMs: 3_000,
-  // Far more than a store has in one folder, but no more than fits into this process's heap.
+  // Allow far more names than a store has in one folder, but no more than fit into this process's heap.
   maxNames: Math.min(2_000_000, Math.floor(getHeapStatistics().heap_size_limit / HEAP_BYTES_PER_NAME)),
 };
 
@@ -72,7 +72,7 @@ export async function connectSftp(
 ): Promise<SftpConnection> {
   // Without callbacks of our own, the library logs connection events to the console.
   const client = new SftpClient('etcd-kloset', {});
-  // The library adds listeners for each running operation, and Node warns about more than ten.
+  // Remove the listener limit, because the library adds listeners for each running operation and Node warns about more than ten.
   client.client.setMaxListeners(0);
   // Create the socket here so that it can always be destroyed. The library does not destroy a socket that it
   // has ended.
@@ -145,7 +145,7 @@ export async function connectSftp(
     close() {
       // The connection is being discarded, so a failure to close it cleanly changes nothing.
       client.end().catch(() => undefined);
-      // An open socket would keep the process alive.
+      // Destroy the socket if the server does not close it in time, because an open socket would keep the process alive.
       socket.setTimeout(limits.closeMs, () => socket.destroy());
     },
   };
@@ -172,7 +172,7 @@ async function openChannel(
       onConnectionLost('ECONNRESET');
       reject(hostKeyError ?? toConnectError(failure, address, agentError));
     };
-    // The library's own timeout ends after authentication, but SFTP may still never start.
+    // Use a separate timer, because the library's timeout ends after authentication although SFTP may still never start.
     connectTimer = setTimeout(() => failConnection(systemError('ETIMEDOUT', 'connect')), limits.connectMs);
     socket.connect({ host: address.host, port: address.port });
     const connectPromise = client.connect({
@@ -189,7 +189,8 @@ async function openChannel(
       },
     });
     const ssh = client.client;
-    // The library's error listener gives up when the SSH agent fails, although ssh2 goes on to the next sign-in method.
+    // Replace the error listener of ssh2-sftp-client. That listener gives up when the SSH agent fails, although ssh2
+    // goes on to the next sign-in method.
     // It also drops the `level` that tells a refused sign-in from a network failure.
     ssh.removeAllListeners('error').on('error', (error: ConnectFailure) => {
       if (error.level === 'agent') agentError = error;

@@ -272,7 +272,7 @@ async function testWhetherRenameOverwrites(
   }
 }
 
-/** With less free space than this, a chunk may not fit. */
+/** A disk with less free space than this counts as full, because a chunk may not fit. */
 const MIN_FREE_BYTES = 16 * 1024 * 1024;
 
 /** `f_flag` of a file system that is mounted read-only. */

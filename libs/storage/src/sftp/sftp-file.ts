@@ -15,14 +15,14 @@ import {
 import { systemError } from '../local/system-error.ts';
 
 /**
- * The size of a read request. Servers return at most 256 KiB, and some only 32 KiB, in which case ssh2
+ * The size of a read request in bytes. Servers return at most 256 KiB, and some only 32 KiB, in which case ssh2
  * requests the rest.
  */
 const READ_PIECE = 64 * 1024;
 
 /**
- * Every server accepts this size. ssh2 would split larger writes and send the rest after later requests such
- * as fsync.
+ * The size of a write request in bytes. Every server accepts this size. ssh2 would split larger writes and send the
+ * rest after later requests such as fsync.
  */
 const WRITE_PIECE = 32 * 1024;
 
@@ -196,7 +196,7 @@ export function createSftpFile(
       const count = await connection.request<number>('read', (sftp, done) =>
         sftp.read(handle, buffer, bufferOffset, size, filePosition, done),
       );
-      // More bytes than requested would have overwritten other parts of the buffer.
+      // Fail if the server returned more bytes than requested, because they would have overwritten other parts of the buffer.
       if (count > size) throw systemError('EIO', 'read');
       return count;
     } catch (error) {

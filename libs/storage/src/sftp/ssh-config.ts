@@ -42,10 +42,11 @@ export async function readSshConfig(
   const homePath = getHomeFolder();
   const file = homePath === undefined ? undefined : path.join(homePath, '.ssh', 'config');
   if (file === undefined || !existsSync(file)) return {};
-  // Older versions of ssh pass both names to a shell unchecked, in `Match exec`.
+  // Do not run ssh if the host or user name has special characters, because older versions pass both names to a shell
+  // unchecked in `Match exec`.
   if (!/^[\w.:@-]+$/.test(host + user))
     return { caveat: `${file} was not applied, because the host or user name has special characters.` };
-  // With one IdentityFile given, ssh does not list its default keys.
+  // Pass `IdentityFile=none`, because ssh does not list its default keys once any IdentityFile is given.
   const args = ['-G', '-T', '-F', file, '-o', 'IdentityFile=none'];
   if (user !== '') args.push('-l', user);
   if (port !== '') args.push('-p', port);

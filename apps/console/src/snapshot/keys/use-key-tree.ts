@@ -36,7 +36,7 @@ export function useKeyTree(point: RestorePoint, { prefix, search }: Range) {
   const root = useQuery({
     queryKey: ['snapshot', point.id, 'levels', point.store, point.atRevision, prefix, search],
     queryFn: () => loadFolderPage(prefix),
-    // The contents of a restore point never change.
+    // Never refetch, because the contents of a restore point never change.
     staleTime: Infinity,
   });
   const [openFolders, setOpened] = useState<Readonly<Record<string, Loaded>>>({});

@@ -2,7 +2,10 @@ import { type RestoreRun } from '../../resources/restore-run.ts';
 
 type Credentials = Pick<RestoreRun['spec']['into'], 'tls' | 'auth'>;
 
-/** If a RestoreRun has `destination.tls` or `destination.auth`, they replace both defaults, so that two identities are never mixed. */
+/**
+ * If a RestoreRun has `destination.tls` or `destination.auth`, neither the default `tls` nor the default `auth` is
+ * used, so that two identities are never mixed.
+ */
 export function chooseCredentials(destination: Credentials, defaults: object = {}): Credentials {
   const { tls, auth } =
     (destination.tls ?? destination.auth) === undefined ? (defaults as Credentials) : destination;

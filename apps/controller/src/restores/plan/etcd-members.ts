@@ -49,7 +49,8 @@ function readMemberFromTemplate(set: StatefulSet, podName: string, overrides: Ov
   const { settings } = etcdContainer;
   if (settings.has('wal-dir'))
     throw unsupportedFailure('etcd has a separate --wal-dir, which a RestoreRun does not support.');
-  // A configuration file overrides all flags, and its content is unknown.
+  // If etcd has a configuration file, its flags cannot be relied on, because the file overrides them all and its
+  // content is unknown.
   const readFlag = (flag: string): string | undefined => {
     const value = settings.has('config-file') ? undefined : settings.get(flag);
     return value === undefined || hasUnresolvedExpansion(value) ? undefined : value;

@@ -10,8 +10,8 @@ import { type RestoreEnvironment } from '../restore-environment.ts';
 import { type InspectedVolumes } from './volumes-destination.ts';
 
 /**
- * Chooses the identity and placement of the Jobs, and has the API server validate their pod and claims with a dry run. Admission
- * accepts a Job whose pods it will reject, so the pod itself is tried.
+ * Chooses the identity and placement of the Jobs, and has the API server validate their pod and claims with a dry run.
+ * The dry run submits the pod itself, because admission control accepts a Job even if it will reject the Job's pods.
  *
  * @throws RestoreFailure
  */
@@ -82,7 +82,8 @@ function findEtcdSecurityContext({
 }
 
 /**
- * The Jobs run as etcd's user, so that the files are private to it. An etcd without any ids runs as root, as etcd's own images do.
+ * The Jobs run as etcd's user, so that the files are private to that user. An etcd pod that sets no user or group IDs
+ * runs as root, as etcd's own images do.
  * Otherwise the Jobs run as the image's user, and share the files with the pod's group. The last candidate has no ids, for platforms
  * that assign them, as OpenShift does.
  */

@@ -188,7 +188,7 @@ export async function inspectDestination(
       'The shared etcd is backed up before a tenant is restored, so it needs a BackupTarget. Create one, and name it in into.target.',
     );
   }
-  // This also checks the target's endpoints and store against the rule.
+  // Building the declaration also checks the target's endpoints and store against the namespace's rule.
   const { cluster } = buildDeclaration(config, { management, managementId: '', target });
   return inspectTenantDestination(kube, run, target, cluster);
 }

@@ -9,7 +9,8 @@ import { unsupportedFailure } from '../../restore-failure.ts';
 import { type EtcdMember } from './etcd-members.ts';
 
 /**
- * Stopping must keep the claims and the membership, and the members must be able to start together again, also for a rollback.
+ * Checks that stopping the StatefulSet keeps its claims and etcd's membership, and that the members can start together
+ * again, also for a rollback.
  *
  * @param pods the StatefulSet's pods, which may be older than its template
  * @throws RestoreFailure

@@ -140,7 +140,8 @@ async function planProductSteps(
 }
 
 /**
- * Keeps each member in the zone or on the node of its present volume. A member whose volume cannot be reached any more moves.
+ * Keeps each member in the zone or on the node of its present volume. A member whose volume is no longer reachable gets
+ * a new location.
  *
  * @throws RestoreFailure if the members could not all start
  */

@@ -1,4 +1,7 @@
-/* The backups around a restore. Afterwards `latest` is the data that is served, and a pinned snapshot has the data from before. */
+/*
+ * The steps that take backups before and after a restore. When they are done, `latest` has the data that etcd serves,
+ * and a pinned snapshot has the data from before the restore.
+ */
 import { describeError } from '@etcd-kloset/errors';
 import { isPermanentApiError, type JobView } from '../../api/kloset-api.ts';
 import { formatWithAdvice } from '../../errors.ts';
@@ -32,7 +35,7 @@ interface Progress {
   readonly isStalled?: boolean;
 }
 
-/** Decides which users the restored cluster gets. A backup captures the live ones, even from one surviving member. */
+/** Decides which users the restored cluster gets. A backup captures the current users, even from one surviving member. */
 export const determineUsersToRestore: Step = async (context) => {
   const { api, run, plan, status } = context;
   const [destinationCluster] = listDestinationClusters(context);
@@ -76,7 +79,7 @@ export const pauseBackups: Step = async (context) => {
       if (view === undefined) continue;
       if (view.schedule?.paused === false || view.followSeconds !== undefined)
         notPausedReason = `${cluster} is not paused yet.`;
-      // A job that retries would otherwise read the restored data before it is verified.
+      // Cancel unfinished jobs, because a retry could read the restored data before it is verified.
       else
         for (const { id } of await api.unfinishedJobs(cluster))
           await api.cancel(id).catch(ignorePermanentApiError);
@@ -174,7 +177,8 @@ export const awaitPostRestoreBackup: Step = async (context) => {
     waitsFor,
     isStalled,
   } = await advanceBackup(context, 'final', status.finalBackup);
-  // The old cluster may have been broken to begin with. The job keeps retrying after the run.
+  // A rollback stops waiting for a stalled backup, because the old cluster may have been broken before the restore. The
+  // backup job keeps retrying after the run ends.
   const shouldGiveUp =
     status.phase === 'RollingBack' && isStalled === true && getStepElapsedMs(context) > WAIT_MS;
   if (waitsFor !== undefined && !shouldGiveUp) return waitingResult(waitsFor, { finalBackup });

@@ -15,8 +15,8 @@ const ORDERED_START_MS = 20_000;
 
 /**
  * Starts the old members again. With `OrderedReady`, Kubernetes creates no pod after one that is not ready, so a broken first member
- * would keep the healthy ones down, although they had a quorum before the run. The controller then creates their pods, and the
- * StatefulSet takes them over.
+ * would keep the healthy ones down, although they had a quorum before the run. In that case the controller creates the
+ * missing pods itself, and the StatefulSet adopts them.
  */
 export const restartEtcd: Step = async (context) => {
   const { kube, namespace, plan } = context;

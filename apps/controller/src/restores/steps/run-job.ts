@@ -13,7 +13,10 @@ import { forceDeleteIfStuckTerminating } from './end-pods.ts';
 import { doneResult, type StepContext, type StepResult, waitingResult } from './step.ts';
 
 const EXPIRES_AT = `${GROUP}/expires-at`;
-/** The kubelet takes a minute or two to update a mounted Secret. */
+/**
+ * A download ticket is renewed this long before it expires, because the kubelet takes a minute or two to update a
+ * mounted Secret.
+ */
 const RENEW_BEFORE_MS = 5 * 60_000;
 
 /**
@@ -100,7 +103,10 @@ function describePodStatus(pod: Pod | undefined): string {
   ).trim();
 }
 
-/** Deletes the run's Jobs and their tickets. It is done when their pods are gone, so that they write and mount nothing any more. */
+/**
+ * Deletes the run's Jobs and their tickets. The step finishes only when the Jobs' pods are gone and can no longer write
+ * data or mount volumes.
+ */
 export async function removeJobs({ kube, namespace, run, plan }: StepContext): Promise<StepResult> {
   const selector = `${RUN_LABEL}=${run.metadata.uid!}`;
   const jobs = (await kube.list<Job>(buildObjectPath('Job', namespace), selector)).items;

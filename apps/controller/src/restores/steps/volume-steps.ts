@@ -221,7 +221,7 @@ async function moveVolumesWhileStopped(
 
 /** The Job ends before the step times out, so that the status has the Job's diagnosis. */
 export const verifyCluster: Step = async (context) => {
-  // A client that something has started again must not use data that may still be rolled back.
+  // Stop the clients again in case something has restarted them, because they must not use data that may still be rolled back.
   const stopResult = await stopClients(context);
   if (!stopResult.isDone) return stopResult;
   return createOrCheckJob(context, {

@@ -83,8 +83,9 @@ export async function dryRunPauseAndScaleDown(
 }
 
 /**
- * Done when the workload's controller has seen that it has no replicas, and its last pod has ended. A member's pod must be gone,
- * because it holds its claim. A client's pod on a lost node is left to Kubernetes.
+ * Stops a workload. The step is done when the workload's controller has seen that it has no replicas, and its last pod
+ * has ended. A member's pod must be gone, because it holds its claim. A client's pod on a lost node is left to
+ * Kubernetes.
  */
 async function stopWorkload(
   kube: KubeRequests,
@@ -106,7 +107,7 @@ async function stopWorkload(
   });
   const remainingPods: string[] = [];
   for (const pod of pods) {
-    // With `OrderedReady`, Kubernetes deletes no pod while another one is unhealthy.
+    // Delete a StatefulSet's pods directly, because with `OrderedReady` Kubernetes deletes no pod while another one is unhealthy.
     if (kind === 'StatefulSet' && pod.metadata.deletionTimestamp === undefined) await deletePod(kube, pod);
     if (role === 'etcd') await forceDeleteIfStuckTerminating(kube, pod);
     if (role === 'etcd' || !(await isTerminatingOnLostNode(kube, pod))) remainingPods.push(pod.metadata.name);

@@ -27,7 +27,10 @@ interface LeasesResponse extends WithHeader {
   ids: bigint[];
 }
 
-/** Values are limited to 1.5 MiB by default, and etcd warns if that limit is raised above 10 MiB. */
+/**
+ * The size limit of a response with keys and values. etcd limits values to 1.5 MiB by default, and warns if that limit
+ * is raised above 10 MiB.
+ */
 export const MAX_RANGE_BYTES = 16 * 1024 * 1024;
 
 export const RANGE: Method<KeyQuery, RangeResponse> = {

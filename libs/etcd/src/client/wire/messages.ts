@@ -61,7 +61,7 @@ interface AlarmResponse extends WithHeader {
 interface HashKVResponse extends WithHeader {
   hash: number;
   compactRevision: bigint;
-  /** 3.6 and later. */
+  /** The revision that was hashed. Only etcd 3.6 and later report it. */
   hashRevision: bigint;
 }
 
@@ -117,7 +117,7 @@ export const MEMBER_LIST: Method<{ linearizable: boolean }, MemberListResponse> 
         else if (field === 2) pushBounded(response.members, decodeMember(value));
       },
     });
-    // Limit the total too, because the client may connect to all these URLs at once.
+    // Limit the total number of client URLs across all members, because the client may connect to all of them at once.
     requireListWithinLimit(response.members.flatMap(({ clientUrls }) => clientUrls));
     return response;
   },
@@ -291,7 +291,7 @@ function decodeAlarm(message: Uint8Array): AlarmMessage {
   return alarm;
 }
 
-/** More than the number of members or addresses in any real cluster. */
+/** The length limit for lists in a response. It exceeds the number of members or addresses in any real cluster. */
 const MAX_LIST_LENGTH = 100;
 
 function pushBounded<Item>(list: Item[], item: Item): void {

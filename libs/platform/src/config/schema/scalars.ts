@@ -42,7 +42,7 @@ function scalarSchema<Value, Given>({ read, json }: ScalarKind<Value>): z.ZodTyp
 
 /** The duration pattern in the published JSON Schema. Editors and Helm use it, because they cannot call the parser. */
 const DURATION = /^(\d+(\.\d+)?(ms|s|m|h|d|w))+$/;
-/** The parser is slow on very long text. */
+/** The maximum number of characters in a duration, because the parser is slow on very long text. */
 const LONGEST_DURATION = 64;
 
 /** A duration as on the command line, such as `90s`, `1h30m` or `7d`, in milliseconds. */
@@ -124,7 +124,7 @@ export function choiceSchema<const Choice extends string>(
 }
 
 interface TextRules {
-  /** In characters. Default: 4096. */
+  /** The maximum length in characters. Default: 4096. */
   readonly longest?: number;
   readonly pattern?: RegExp;
   /** The error message for a text that does not match the pattern. */

@@ -68,7 +68,7 @@ export const redisSchema = z
   })
   .meta({ description: 'The Redis that holds the queues.' });
 
-/** A chunk has up to 8 MiB, and several are staged at once. */
+/** The minimum size of the staging area. A chunk has up to 8 MiB, and several chunks are staged at once. */
 const LEAST_STAGING = '32MiB';
 
 export const limitsSchema = z
