@@ -233,7 +233,7 @@ export class ClustersService {
   }
 }
 
-/** The definition in a body, with the name from the path. */
+/** Returns the cluster definition from a request body, with the name from the URL. It throws if the body has another name. */
 export function withNameFromPath(
   name: string,
   body: Omit<ClusterRequest, 'name'> & { readonly name?: string | undefined },

@@ -48,8 +48,8 @@ export function decodeValue(
   const remark = isNamed
     ? `It is a ${type.kind} of ${type.apiVersion}, which cannot be decoded.`
     : 'The key is under the Kubernetes prefix, but its value is not a Kubernetes object.';
-  const includesSorted = parseObjectKey(entry.latin1, prefixes) !== undefined;
-  return { ...sharedFields, object, remark: isNamed || includesSorted ? remark : undefined };
+  const isKubernetesObjectKey = parseObjectKey(entry.latin1, prefixes) !== undefined;
+  return { ...sharedFields, object, remark: isNamed || isKubernetesObjectKey ? remark : undefined };
 }
 
 /**

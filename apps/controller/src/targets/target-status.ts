@@ -202,11 +202,10 @@ function buildProtectedCondition({ metadata }: BackupTarget, view: ClusterView |
   // resource in every round.
   const backupDescription =
     newestProven === undefined ? `${newestSnapshot!.time} was imported` : `${newestProven.time} is verified`;
-  // wording: released
   return {
     type,
     status: 'True',
-    reason: 'Proven',
+    reason: 'Proven', // wording: released
     message: `The backup of ${backupDescription}.${warnings}`,
   };
 }

@@ -41,7 +41,7 @@ function defineOutage(title: string, events: readonly string[], explains = STOPP
   return { severity: 'critical', title, events, explains, isOutage: true, settles: true };
 }
 
-function defineInterruption(title: string): ProblemKind {
+function definePastOutage(title: string): ProblemKind {
   return { severity: 'info', title, events: [], explains: STOPPED_SERVICES, isOutage: true };
 }
 
@@ -65,8 +65,8 @@ export const PROBLEM_KINDS = {
   'redis.full': defineOutage('Redis is full', OVERDUE),
   'store.unavailable': defineOutage('Store unavailable', ['store.unreachable']),
   'store.full': defineOutage('Store full', ['store.full']),
-  'redis.emptied': defineInterruption('Redis lost its data'),
-  'api.interrupted': defineInterruption('The API was not running'),
+  'redis.emptied': definePastOutage('Redis lost its data'),
+  'api.interrupted': definePastOutage('The API was not running'),
   'worker.stopped': defineOutage('No worker is running', OVERDUE, DELAYED_WORK),
   'follower.stopped': defineOutage('No follower is running', ['cluster.behind'], INTERRUPTED_CHANGE_LOG),
   'etcd.data-lost': defineProblemKind(

@@ -3,7 +3,7 @@ import { type RestoreRun } from '../../resources/restore-run.ts';
 type Credentials = Pick<RestoreRun['spec']['into'], 'tls' | 'auth'>;
 
 /**
- * If a RestoreRun has `destination.tls` or `destination.auth`, neither the default `tls` nor the default `auth` is
+ * If a RestoreRun has `into.tls` or `into.auth`, neither the default `tls` nor the default `auth` is
  * used, so that two identities are never mixed.
  */
 export function chooseCredentials(destination: Credentials, defaults: object = {}): Credentials {
