@@ -127,7 +127,7 @@ export interface RestorePoint {
 /** The identity and placement of the Jobs' pods. */
 export type JobPod = Omit<PodSpec, 'containers' | 'volumes'>;
 
-/** Only an active run has `into`, `pod` and `users` in its status. */
+/** Only an active run has `destination`, `pod` and `users` in its status. */
 export interface Plan {
   /** A digest of the run's UID, the restore point and the destination. */
   readonly id: string;
