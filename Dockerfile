@@ -63,7 +63,8 @@ COPY . .
 RUN npm run build
 
 # The packages that the programs load at run time. This removes what is never loaded: TypeScript sources, source maps, the
-# compiler, the browser part of the Azure client, and the code of bundled packages (tools/build-services.ts), whose licences stay.
+# compiler, native code for the Bare runtime, the browser part of the Azure client, and the code of bundled packages
+# (tools/build-services.ts), whose licences stay.
 FROM packages AS modules
 RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund \
       --workspace=apps/api --workspace=apps/snapshot-worker --workspace=apps/chunk-worker \
@@ -72,7 +73,7 @@ RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund \
  && find . -path '*/node_modules/.bin' -prune -exec rm -rf {} + \
  && rm -rf node_modules/.package-lock.json node_modules/@etcd-kloset node_modules/node-linux-* \
       node_modules/typescript node_modules/@types node_modules/@azure/msal-browser \
- && find . -path '*/node_modules/*' -type f \( -name '*.ts' -o -name '*.mts' -o -name '*.cts' -o -name '*.map' \) -delete \
+ && find . -path '*/node_modules/*' -type f \( -name '*.ts' -o -name '*.mts' -o -name '*.cts' -o -name '*.map' -o -name '*.bare' \) -delete \
  && find node_modules/@nestjs node_modules/@kubernetes node_modules/@opentelemetry node_modules/rxjs node_modules/zod \
       -type f -name '*js' -delete
 
@@ -93,7 +94,9 @@ COPY --from=build /src/apps/installer/dist out/apps/installer/dist/
 COPY --from=build /src/apps/cli/dist out/apps/cli/dist/
 COPY apps/cli/bin out/apps/cli/bin/
 COPY docker/entrypoint.sh docker/healthcheck.mjs LICENSE out/
-RUN find out -name '*.js.map' -path '*/dist/*' -delete
+# The services share most of their files, which hard links store only once.
+RUN find out -name '*.js.map' -path '*/dist/*' -delete \
+ && hardlink --ignore-time --quiet out/apps
 
 FROM ${NODE_IMAGE} AS runtime
 LABEL org.opencontainers.image.title="etcd-kloset" \

@@ -55,7 +55,10 @@ describe('the image', () => {
       ),
     );
     expect(unwanted).toEqual([]);
-    const bytes = files.reduce((sum, file) => sum + statSync(path.join(root, file)).size, 0);
+    const sizesByInode = new Map(
+      files.map((file) => statSync(path.join(root, file))).map(({ ino, size }) => [ino, size]),
+    );
+    const bytes = sizesByInode.values().reduce((sum, size) => sum + size, 0);
     expect(bytes).toBeLessThan(100_000_000);
   });
 });
