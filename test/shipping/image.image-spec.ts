@@ -58,7 +58,7 @@ describe('the image', () => {
     const sizesByInode = new Map(
       files.map((file) => statSync(path.join(root, file))).map(({ ino, size }) => [ino, size]),
     );
-    const bytes = sizesByInode.values().reduce((sum, size) => sum + size, 0);
+    const bytes = [...sizesByInode.values()].reduce((sum, size) => sum + size, 0);
     expect(bytes).toBeLessThan(100_000_000);
   });
 });
