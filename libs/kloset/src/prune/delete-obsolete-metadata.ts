@@ -1,4 +1,6 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
+import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
+import { ignoreObjectError } from '../errors.ts';
 import { deletionListName, markerName } from '../format/object-names.ts';
 import { findObsoleteRootCopies } from '../open/root-file-copies.ts';
 import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
@@ -44,8 +46,17 @@ export async function deleteObsoleteMetadata(
       await run.removals.delete(name, undefined);
     },
   );
-  if (run.options.dryRun) return;
+  if (!run.options.dryRun && folder.notes.length > 0) await removeDeletedFromDamageNotes(run, folder);
+}
+
+/** Damage notes also name the chunks inside segments, so all notes stay if the change log cannot be read. */
+async function removeDeletedFromDamageNotes(run: PruneRun, folder: PruneListing): Promise<void> {
+  const { signal } = run.options;
+  const segments = await ignoreObjectError(readSegmentOutlines(run.cluster, new Date(1), signal), signal);
+  if (segments === undefined) return;
+  const segmentDigests = new Set(segments.map(({ digest }) => digest));
   const isPresentOrNeeded = (digest: string): boolean =>
+    segmentDigests.has(digest) ||
     (['chunk', 'table'] as const).some((kind) => folder[kind].has(digest) || run.isNeeded(kind, digest));
   await removeRepairedFromDamageNotes(run.cluster, folder.notes, isPresentOrNeeded, run.options.now());
 }

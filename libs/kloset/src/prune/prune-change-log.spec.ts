@@ -222,6 +222,8 @@ describe('pruning the change log', () => {
     const [first] = await readSegmentOutlines(cluster, new Date(1), undefined);
     if (kind === 'segment')
       await putDamageNote(cluster, { type: 'damaged', objects: [first!.digest] }, clock.now);
+    // A prune must not remove the note of a segment that still exists.
+    await run();
     expect(await listRequiredBases()).toEqual([ids[0], ids[1]]);
   });
 
