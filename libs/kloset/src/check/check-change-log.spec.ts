@@ -2,7 +2,7 @@ import { StorageError } from '@etcd-kloset/storage';
 import { jest } from '@jest/globals';
 import { changeLogObjectName } from '../format/object-names.ts';
 import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
-import { clusterByName, type Cluster } from '../cluster/cluster-folder.ts';
+import { clusterByName, type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putSegment } from '../change-log/segment.ts';
 import { listSegmentObjects } from '../change-log/list-change-log.ts';
 import { listSegments } from '../change-log/segment-objects.ts';
@@ -82,6 +82,24 @@ describe('a check of the change log', () => {
     await repair({ steps, left, notes: [] });
     expect((await listSegments(cluster)).map(({ id }) => id)).toEqual([good]);
     expect((await checkStore(test)).sound).toBe(true);
+  });
+
+  it('keeps the damage note of a corrupt segment until a repair can delete the segment', async () => {
+    const object = changeLogObjectName(cluster.id, await follow(10, 12));
+    await damageObject(test.folder, object, (bytes) => flipBit(bytes, bytes.length - 50));
+    const deleteObject = test.storage.delete.bind(test.storage);
+    const lock = jest
+      .spyOn(test.storage, 'delete')
+      .mockImplementation((name, options) =>
+        name === object
+          ? Promise.reject(new StorageError('storage.denied', 'No.'))
+          : deleteObject(name, options),
+      );
+    expect((await repair(await planRepair(test.store, test.ring))).failed).toHaveLength(1);
+    expect((await listClusterObjects(cluster)).notes).toHaveLength(1);
+    lock.mockRestore();
+    expect((await repair(await planRepair(test.store, test.ring))).failed).toEqual([]);
+    expect((await listClusterObjects(cluster)).notes).toEqual([]);
   });
 
   it('reads merged objects, and a repair keeps their intact segments', async () => {

@@ -1,5 +1,6 @@
-import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { isMergedObjectId, parseObjectName } from '../format/object-names.ts';
+import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
+import { ignoreObjectError, isObjectError, KlosetStoreError } from '../errors.ts';
+import { changeLogObjectName, isMergedObjectId, parseObjectName } from '../format/object-names.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putIncompleteMarker } from '../damage/snapshot-losses.ts';
 import { deleteMarker } from '../markers/markers.ts';
@@ -23,7 +24,7 @@ import { isIndexId } from '../format/change-log-names.ts';
  * in the result
  */
 export async function repair(
-  { steps, notes }: RepairPlan,
+  { steps, left: unrepairedDamage, notes }: RepairPlan,
   options: Pick<RepairOptions, 'from' | 'signal' | 'now'> = {},
   onStep: (step: RepairStep) => void = () => undefined,
 ): Promise<RepairResult> {
@@ -42,13 +43,38 @@ export async function repair(
       failedSteps.push({ step, error });
     }
   }
-  const stillDamaged = new Set(failedSteps.map(({ step }) => parseObjectName(step.object).id));
+  const failedObjects = failedSteps.map(({ step }) => step.object);
+  const stillDamaged = new Set(failedObjects.map((object) => parseObjectName(object).id));
+  const unrepairedObjects = new Set([...failedObjects, ...unrepairedDamage.map(({ object }) => object)]);
   for (const { cluster, damaged } of notes) {
-    const isDamaged = (digest: string): boolean => damaged.has(digest) || stillDamaged.has(digest);
+    const segmentDigests = await readSegmentDigestsInObjects(cluster, unrepairedObjects, options.signal);
+    if (segmentDigests === undefined) continue;
+    const isDamaged = (digest: string): boolean =>
+      damaged.has(digest) || stillDamaged.has(digest) || segmentDigests.has(digest);
     const { notes: ids } = await listClusterObjects(cluster);
     await removeRepairedFromDamageNotes(cluster, ids, isDamaged, options.now?.() ?? new Date());
   }
   return { done: completedSteps, failed: failedSteps };
+}
+
+/**
+ * Damage notes name a segment by the digest of its chunk, which the name of its object does not contain.
+ *
+ * @returns undefined if the change log cannot be read
+ */
+async function readSegmentDigestsInObjects(
+  cluster: Cluster,
+  objectNames: ReadonlySet<string>,
+  signal: AbortSignal | undefined,
+): Promise<Set<string> | undefined> {
+  if (objectNames.size === 0) return new Set();
+  const segments = await ignoreObjectError(readSegmentOutlines(cluster, new Date(1), signal), signal);
+  if (segments === undefined) return undefined;
+  return new Set(
+    segments
+      .filter(({ rows }) => objectNames.has(changeLogObjectName(cluster.id, rows.object)))
+      .map(({ digest }) => digest),
+  );
 }
 
 async function executeRepairStep(
