@@ -42,11 +42,19 @@ describe('the state folder', () => {
       JSON.stringify({ ...identifyProcess(process.pid), began: 'long ago' }),
       JSON.stringify({ pid: 2 ** 22 + 1, began: '1' }),
       '{"pid":',
+      '\0\0\0',
     ]) {
       await writeFile(path.join(folder, 'lock'), holder);
       await (await openStateFolder(folder)).release();
     }
     expect(await readdir(folder)).toEqual([]);
+  });
+
+  it('is refused if its lock file belongs to another program', async () => {
+    await (await openStateFolder(folder)).release();
+    await writeFile(path.join(folder, 'lock'), '4711');
+    await expect(openStateFolder(folder)).rejects.toMatchObject({ code: 'start.folder' });
+    expect(await readdir(folder)).toEqual(['lock']);
   });
 
   it('goes to only one of two processes that find the same stale lock', async () => {

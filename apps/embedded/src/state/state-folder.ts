@@ -117,9 +117,15 @@ function isLockHolderAlive(holder: Holder): holder is ProcessIdentity {
   return holder !== 'nobody' && isAlive(holder);
 }
 
+const LOCK_START = '{"pid":';
+
 async function readLockHolder(lock: string): Promise<Holder | 'gone'> {
   try {
-    return JSON.parse(await readFile(lock, 'utf8')) as ProcessIdentity;
+    const text = await readFile(lock, 'utf8');
+    // A power failure can leave zero bytes in place of the text.
+    if (!LOCK_START.startsWith(text.replaceAll('\0', '').slice(0, LOCK_START.length)))
+      throw new Error(`${lock} belongs to another program`);
+    return JSON.parse(text) as ProcessIdentity;
   } catch (error) {
     if (error instanceof SyntaxError) return 'nobody';
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 'gone';
