@@ -14,6 +14,12 @@ describe('describeError', () => {
     expect(describeError(new Error('no: b', { cause: new Error('b') }))).toBe('no: b');
   });
 
+  it('ends at an error that is its own cause', () => {
+    const error = new Error('a');
+    error.cause = new Error('b', { cause: error });
+    expect(describeError(error)).toBe('a: b');
+  });
+
   it('shortens an OpenSSL error to its reason', () => {
     expect(describeError(new Error('the handshake failed', { cause: new Error(OPENSSL) }))).toBe(
       'the handshake failed: sslv3 alert handshake failure',

@@ -7,11 +7,13 @@ import { isKlosetError } from './kloset-error.ts';
  */
 export function describeError(error: unknown): string {
   const parts: string[] = [];
+  const visitedErrors = new Set<unknown>();
   for (
     let currentError: unknown = error;
-    currentError !== undefined && parts.length < 5;
+    currentError !== undefined && !visitedErrors.has(currentError) && parts.length < 5;
     currentError = currentError instanceof Error ? currentError.cause : undefined
   ) {
+    visitedErrors.add(currentError);
     const text = shortenOpenSslErrors(
       currentError instanceof Error ? currentError.message : JSON.stringify(currentError),
     );

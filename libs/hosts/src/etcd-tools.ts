@@ -208,6 +208,7 @@ async function readProgramVersion(
     env: {},
     cwd: '/',
     timeout: 10_000,
+    killSignal: 'SIGKILL',
     ...(process.getuid!() === 0 ? { uid: UNPRIVILEGED_ID, gid: UNPRIVILEGED_ID } : {}),
   });
   const failurePromise = new Promise<string>((resolve) => {
