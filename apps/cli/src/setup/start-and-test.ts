@@ -131,7 +131,8 @@ async function testRestore({ report, signal }: Session, cluster: Cluster): Promi
   await withPlaintextFolder((folder) => restoreToFile(snapshot, path.join(folder, 'snapshot.db'), observer));
   return {
     status: 'passed',
-    detail: 'the restored file has the hash of the backup; this machine has no etcd to start on it',
+    detail:
+      'the restored file has the hash of the backup; starting it needs a suitable etcd and etcdutl on this machine',
   };
 }
 

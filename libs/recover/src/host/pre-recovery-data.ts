@@ -35,7 +35,11 @@ async function requirePreRecoveryData(files: HostFiles, journal: Journal): Promi
     throw new RecoverError(
       'recover.nothing-there',
       `the data from before the recovery no longer exists: ${preRecoveryFolder} is missing`,
-      { advice: 'Nothing was changed. To return to an earlier state, recover from a snapshot of that time.' },
+      {
+        advice:
+          'The folder was deleted, or its disk had already lost its data before the recovery. ' +
+          'Nothing was changed. To return to an earlier state, recover from a snapshot of that time.',
+      },
     );
   }
 }
