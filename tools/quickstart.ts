@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type EtcdClient,
   EtcdCluster,
-  fillKube,
+  fillEtcdWithKubeObjects,
   requireEtcd,
   RestoredEtcd,
   startReaper,
@@ -44,8 +44,8 @@ let follower: ChildProcess | undefined;
 try {
   printHeading(`1. Start etcd ${tools.version} with the data of a small Kubernetes cluster`);
   cluster = await EtcdCluster.start();
-  const client = await cluster.client();
-  await fillKube(client, { targetBytes: 8_000_000 });
+  const client = await cluster.createClient();
+  await fillEtcdWithKubeObjects(client, { targetBytes: 8_000_000 });
   console.log(`etcd has ${await countKeys(client)} keys.`);
 
   printHeading('2. Create an encrypted store, and take a snapshot');
@@ -96,7 +96,7 @@ try {
   if (follower !== undefined) await stopProcess(follower);
   await cluster?.stop();
   rmSync(folder, { recursive: true, force: true });
-  reaper.dismiss();
+  reaper.cancelCleanup();
 }
 
 function printHeading(title: string): void {
@@ -139,8 +139,8 @@ function startInBackground(line: string): ChildProcess {
     env,
     stdio: ['ignore', 'inherit', 'inherit'],
   });
-  reaper.watch(child.pid!);
-  child.on('exit', () => reaper.forget(child.pid!));
+  reaper.killOnExit(child.pid!);
+  child.on('exit', () => reaper.unregisterProcess(child.pid!));
   return child;
 }
 

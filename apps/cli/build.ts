@@ -63,12 +63,18 @@ export async function bundleProgram(
   extraEntryPoints: Record<string, string> = {},
 ): Promise<void> {
   await removePreviousBuild(folder);
-  const program = await runEsbuild({ 'etcd-kloset': 'apps/cli/src/main.ts', ...extraEntryPoints }, folder);
+  const programMetafile = await runEsbuild(
+    { 'etcd-kloset': 'apps/cli/src/main.ts', ...extraEntryPoints },
+    folder,
+  );
   // `worker-url.ts` in libs/snapshot-io finds the thread script by this name. As a separate bundle, it starts
   // three times faster.
-  const thread = await runEsbuild({ 'worker-thread': 'libs/snapshot-io/src/worker-thread.ts' }, folder);
-  const packages = findBundledPackages([program, thread], root);
-  await writeFile(path.join(folder, LICENCES), formatLicences(packages));
+  const workerMetafile = await runEsbuild(
+    { 'worker-thread': 'libs/snapshot-io/src/worker-thread.ts' },
+    folder,
+  );
+  const packageFolders = findBundledPackages([programMetafile, workerMetafile], root);
+  await writeFile(path.join(folder, LICENCES), formatLicences(packageFolders));
 }
 
 async function runEsbuild(entryPoints: Record<string, string>, folder: string): Promise<Metafile> {

@@ -22,7 +22,7 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import packageJson from './package.json' with { type: 'json' };
 import { bundleProgram, LICENCES, NATIVE_PACKAGE } from './build.ts';
-import { formatLicences, nodeLicence } from './licences.ts';
+import { formatLicences, readNodeLicence } from './licences.ts';
 import { makeDeb } from './make-deb.ts';
 import { makeRpm } from './make-rpm.ts';
 import { formatSbom } from './sbom.ts';
@@ -101,23 +101,26 @@ try {
 }
 
 /** @returns the folder with the archive's content */
-function makeArchive(target: Target, program: string): string {
+function makeArchive(target: Target, programFolder: string): string {
   const name = `etcd-kloset-${packageJson.version}-${target.platform}`;
   const folder = path.join(values.unpacked ? output : staging, name);
   const lib = path.join(folder, 'lib');
-  cpSync(program, lib, { recursive: true, filter: (file) => !/\.(map|txt)$/.test(file) });
+  cpSync(programFolder, lib, { recursive: true, filter: (file) => !/\.(map|txt)$/.test(file) });
   writeFileSync(path.join(lib, 'package.json'), '{ "type": "module" }\n');
 
   const [, nodeVersion] = target.node;
-  const node = fetchPackage(...target.node);
-  cpSync(path.join(node, 'bin/node'), path.join(lib, 'node'));
+  const nodePackageFolder = fetchPackage(...target.node);
+  cpSync(path.join(nodePackageFolder, 'bin/node'), path.join(lib, 'node'));
   chmodSync(path.join(lib, 'node'), 0o755);
 
-  const native = path.join(root, 'node_modules', NATIVE_PACKAGE);
-  const binary = fetchPackage(`${NATIVE_PACKAGE}-${target.native}`, readPackageVersion(native));
+  const nativePackageFolder = path.join(root, 'node_modules', NATIVE_PACKAGE);
+  const binaryPackageFolder = fetchPackage(
+    `${NATIVE_PACKAGE}-${target.native}`,
+    readPackageVersion(nativePackageFolder),
+  );
   for (const [from, to] of [
-    [native, NATIVE_PACKAGE],
-    [binary, `${NATIVE_PACKAGE}-${target.native}`],
+    [nativePackageFolder, NATIVE_PACKAGE],
+    [binaryPackageFolder, `${NATIVE_PACKAGE}-${target.native}`],
   ] as const) {
     cpSync(from, path.join(lib, 'node_modules', to), { recursive: true, filter: isRuntimeFile });
   }
@@ -125,19 +128,19 @@ function makeArchive(target: Target, program: string): string {
   for (const each of ['etcd-kloset', 'README.md'])
     cpSync(path.join(appFolder, 'archive', each), path.join(folder, each));
   if (target.packages !== undefined) {
-    const units = path.join(folder, 'systemd');
-    cpSync(path.join(appFolder, 'archive/systemd'), units, { recursive: true });
-    writeFollowUnit(units);
-    writeTemplateUnits(units);
+    const systemdFolder = path.join(folder, 'systemd');
+    cpSync(path.join(appFolder, 'archive/systemd'), systemdFolder, { recursive: true });
+    writeFollowUnit(systemdFolder);
+    writeTemplateUnits(systemdFolder);
   }
   chmodSync(path.join(folder, 'etcd-kloset'), 0o755);
   cpSync(path.join(root, 'LICENSE'), path.join(folder, 'LICENSE'));
   writeFileSync(
     path.join(folder, LICENCES),
     [
-      nodeLicence(node, nodeVersion),
-      formatLicences([native]),
-      readFileSync(path.join(program, LICENCES)),
+      readNodeLicence(nodePackageFolder, nodeVersion),
+      formatLicences([nativePackageFolder]),
+      readFileSync(path.join(programFolder, LICENCES)),
     ].join('\n'),
   );
 
@@ -163,8 +166,8 @@ function makeArchive(target: Target, program: string): string {
 
 /** Derives `etcd-follow.service` from the backup unit, so that both read the same configuration. */
 function writeFollowUnit(folder: string): void {
-  const backup = readFileSync(path.join(folder, 'etcd-backup.service'), 'utf8');
-  const unit = backup
+  const backupUnitText = readFileSync(path.join(folder, 'etcd-backup.service'), 'utf8');
+  const unit = backupUnitText
     .replace(/^# Backs up etcd\./, '# Backs up etcd continuously.')
     .replace(/^Description=.*/m, 'Description=Back up etcd continuously')
     .replace(/^Type=oneshot$/m, 'Restart=always\nRestartSec=30')
@@ -198,21 +201,21 @@ function fetchPackage(name: string, version: string): string {
   const folder = path.join(cache, `${name.replace('/', '-')}-${version}`);
   if (existsSync(folder)) return folder;
   mkdirSync(cache, { recursive: true });
-  const fetching = mkdtempSync(path.join(cache, 'fetching-'));
+  const downloadFolder = mkdtempSync(path.join(cache, 'fetching-'));
   try {
     const file = runCommand('npm', [
       'pack',
       `${name}@${version}`,
       '--silent',
       '--pack-destination',
-      fetching,
+      downloadFolder,
     ]).trim();
-    runCommand('tar', ['-C', fetching, '-xzf', path.join(fetching, file)]);
+    runCommand('tar', ['-C', downloadFolder, '-xzf', path.join(downloadFolder, file)]);
     // The rename is atomic, so the cache never has a partial package.
-    renameSync(path.join(fetching, 'package'), folder);
+    renameSync(path.join(downloadFolder, 'package'), folder);
     return folder;
   } finally {
-    rmSync(fetching, { recursive: true, force: true });
+    rmSync(downloadFolder, { recursive: true, force: true });
   }
 }
 

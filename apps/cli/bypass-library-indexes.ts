@@ -16,22 +16,25 @@ const INDEX_EXPORT = /^export \{([^}]*)\} from '\.\/([^']+)';/gm;
 export const importByFile: Plugin = {
   name: 'bypass-library-indexes',
   setup(bundle) {
-    const indexes = new Map<string, Promise<ReadonlyMap<string, Declaration>>>();
+    const exportsByLibrary = new Map<string, Promise<ReadonlyMap<string, Declaration>>>();
     bundle.onLoad(
       { filter: /[\\/](apps[\\/]\w+|libs[\\/][\w-]+)[\\/]src[\\/].*\.ts$/ },
       async ({ path: file }) => {
         let text = await readFile(file, 'utf8');
-        for (const [statement, verb, names, library] of text.matchAll(LIBRARY_IMPORT)) {
-          if (!indexes.has(library!)) indexes.set(library!, readLibraryExports(library!));
-          const index = await indexes.get(library!)!;
-          const direct = parseNonTypeNames(names!).map(({ name, as }) => {
-            const place = index.get(name);
-            return place === undefined
-              ? `${verb!} { ${name} as ${as} } from '@etcd-kloset/${library!}';`
-              : `${verb!} { ${place.name} as ${as} } from ${JSON.stringify(place.file)};`;
+        for (const [statement, keyword, names, library] of text.matchAll(LIBRARY_IMPORT)) {
+          if (!exportsByLibrary.has(library!)) exportsByLibrary.set(library!, readLibraryExports(library!));
+          const index = await exportsByLibrary.get(library!)!;
+          const rewrittenStatements = parseNonTypeNames(names!).map(({ name, as }) => {
+            const declaration = index.get(name);
+            return declaration === undefined
+              ? `${keyword!} { ${name} as ${as} } from '@etcd-kloset/${library!}';`
+              : `${keyword!} { ${declaration.name} as ${as} } from ${JSON.stringify(declaration.file)};`;
           });
           // Keep the number of lines, so that source maps stay correct.
-          text = text.replace(statement, () => direct.join(' ') + statement.replace(/[^\n]/g, ''));
+          text = text.replace(
+            statement,
+            () => rewrittenStatements.join(' ') + statement.replace(/[^\n]/g, ''),
+          );
         }
         return { contents: text, loader: 'ts' };
       },

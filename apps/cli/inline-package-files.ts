@@ -31,8 +31,8 @@ export const inlinePackageFiles: Plugin = {
       );
     });
     bundle.onLoad({ filter: /etcd3[\\/]lib[\\/]connection-pool\.js$/ }, ({ path: file }) => {
-      const loader = createRequire(file).resolve('@grpc/proto-loader');
-      const { Root } = createRequire(loader)('protobufjs') as Protobuf;
+      const protoLoaderPath = createRequire(file).resolve('@grpc/proto-loader');
+      const { Root } = createRequire(protoLoaderPath)('protobufjs') as Protobuf;
       const definition = new Root().loadSync(path.join(file, '../../proto/rpc.proto'), { keepCase: true });
       return replaceInSource(
         file,

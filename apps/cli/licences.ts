@@ -56,7 +56,7 @@ export function listLicensedPackages(licenceFile: string): PackageJson[] {
 }
 
 /** Returns Node's licence file, which also covers Node's own dependencies. */
-export function nodeLicence(folder: string, version: string): string {
+export function readNodeLicence(folder: string, version: string): string {
   const file = path.join(folder, 'LICENSE');
   if (!existsSync(file)) throw new Error(`there is no LICENSE in the package of Node ${version}`);
   return `${'='.repeat(78)}\n${NODE} ${version}\n${'='.repeat(78)}\n${readFileSync(file, 'utf8').trim()}\n`;

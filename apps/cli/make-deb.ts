@@ -16,11 +16,11 @@ The third-party software in this program is listed with its licences in
 /**
  * Builds a Debian package from the archive's content. It needs neither dpkg nor root.
  *
- * @param work an empty folder for intermediate files
+ * @param workFolder an empty folder for intermediate files
  */
-export function makeDeb(contents: Contents, work: string, file: string): void {
+export function makeDeb(contents: Contents, workFolder: string, file: string): void {
   const { version, architecture } = contents;
-  const [root, control] = [path.join(work, 'root'), path.join(work, 'control')];
+  const [root, controlFolder] = [path.join(workFolder, 'root'), path.join(workFolder, 'control')];
   writeSystemFiles(contents, root, 'vendor-completions');
   writePackageFile(root, 'usr/share/doc/etcd-kloset/copyright', COPYRIGHT);
   writePackageFile(
@@ -29,22 +29,22 @@ export function makeDeb(contents: Contents, work: string, file: string): void {
     gzipSync(formatChangelog(version), { level: 9 }),
   );
 
-  cpSync(path.join(import.meta.dirname, 'debian'), control, { recursive: true });
-  for (const script of readdirSync(control)) chmodSync(path.join(control, script), 0o755);
+  cpSync(path.join(import.meta.dirname, 'debian'), controlFolder, { recursive: true });
+  for (const script of readdirSync(controlFolder)) chmodSync(path.join(controlFolder, script), 0o755);
   const files = globSync('**', { cwd: root, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => path.join(entry.parentPath, entry.name));
-  const sums = files.map((each) => `${md5(each)}  ${path.relative(root, each)}\n`);
-  writeFileSync(path.join(control, 'md5sums'), sums.sort().join(''));
+  const md5Lines = files.map((each) => `${md5(each)}  ${path.relative(root, each)}\n`);
+  writeFileSync(path.join(controlFolder, 'md5sums'), md5Lines.sort().join(''));
   const kilobytes = files.reduce((sum, each) => sum + Math.ceil(statSync(each).size / 1024), 0);
-  writeFileSync(path.join(control, 'control'), formatControlFile(version, architecture, kilobytes));
+  writeFileSync(path.join(controlFolder, 'control'), formatControlFile(version, architecture, kilobytes));
 
-  const parts = [
+  const arMembers = [
     ['debian-binary', Buffer.from('2.0\n')],
-    ['control.tar.gz', packTarGz(control)],
+    ['control.tar.gz', packTarGz(controlFolder)],
     ['data.tar.gz', packTarGz(root)],
   ] as const;
-  writeFileSync(file, Buffer.concat([Buffer.from('!<arch>\n'), ...parts.flatMap(encodeArMember)]));
+  writeFileSync(file, Buffer.concat([Buffer.from('!<arch>\n'), ...arMembers.flatMap(encodeArMember)]));
 }
 
 function formatControlFile(version: string, architecture: string, kilobytes: number): string {
@@ -82,8 +82,8 @@ function md5(file: string): string {
 }
 
 function packTarGz(folder: string): Buffer {
-  const owner = ['--owner=0', '--group=0', '--numeric-owner', '--mode=u+rw,go=rX', '--sort=name'];
-  return execFileSync('tar', ['-C', folder, ...owner, '-czf', '-', '.'], { maxBuffer: 2 ** 30 });
+  const tarFlags = ['--owner=0', '--group=0', '--numeric-owner', '--mode=u+rw,go=rX', '--sort=name'];
+  return execFileSync('tar', ['-C', folder, ...tarFlags, '-czf', '-', '.'], { maxBuffer: 2 ** 30 });
 }
 
 /** Encodes one file of an `ar` archive: a 60-byte header, and the content padded to an even length. */

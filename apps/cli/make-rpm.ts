@@ -11,15 +11,15 @@ const FOLLOWERS = "etcd-follow.service 'etcd-follow@*.service'";
 /**
  * Builds an RPM from the archive's content, with `rpmbuild`.
  *
- * @param work an empty folder for intermediate files
+ * @param workFolder an empty folder for intermediate files
  */
-export function makeRpm(contents: Contents, work: string, file: string): void {
-  const root = path.join(work, 'root');
+export function makeRpm(contents: Contents, workFolder: string, file: string): void {
+  const root = path.join(workFolder, 'root');
   writeSystemFiles(contents, root, 'site-functions');
   cpSync(path.join(contents.archive, 'LICENSE'), path.join(root, 'usr/share/licenses/etcd-kloset/LICENSE'));
-  const spec = path.join(work, 'etcd-kloset.spec');
+  const spec = path.join(workFolder, 'etcd-kloset.spec');
   writeFileSync(spec, formatSpec(contents.version, root));
-  const macros = { _topdir: work, _rpmdir: path.dirname(file), _build_name_fmt: path.basename(file) };
+  const macros = { _topdir: workFolder, _rpmdir: path.dirname(file), _build_name_fmt: path.basename(file) };
   const defines = Object.entries(macros).flatMap(([name, value]) => ['--define', `${name} ${value}`]);
   execFileSync('rpmbuild', [
     '-bb',

@@ -62,11 +62,11 @@ export async function buildConsole(folder: string): Promise<Metafile> {
  * level.
  */
 function listStaticImports({ outputs }: Metafile): string[] {
-  const [first] = Object.keys(outputs).filter((name) => /(^|\/)console-[^/]*\.js$/.test(name));
-  const reachableFiles = new Set([first!]);
+  const [entryScript] = Object.keys(outputs).filter((name) => /(^|\/)console-[^/]*\.js$/.test(name));
+  const reachableFiles = new Set([entryScript!]);
   for (const name of reachableFiles)
-    for (const { path: part, kind } of outputs[name]!.imports)
-      if (kind === 'import-statement') reachableFiles.add(part);
+    for (const { path: importedFile, kind } of outputs[name]!.imports)
+      if (kind === 'import-statement') reachableFiles.add(importedFile);
   return [...reachableFiles].slice(1).map((name) => path.basename(name));
 }
 

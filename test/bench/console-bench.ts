@@ -20,7 +20,7 @@ import { newStore, sampleSummary } from '@etcd-kloset/kloset/testing';
 import { newApiKey } from '@etcd-kloset/platform';
 import { openStorage } from '@etcd-kloset/storage';
 import { type BrowserContext } from 'playwright-core';
-import { freePorts, requireChromium, requireRedis } from '@etcd-kloset/testing';
+import { reserveFreePorts, requireChromium, requireRedis } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
 import { openBrowser, signIn, openConsole } from '../console/support/browser.ts';
 import { median } from './measured-run.ts';
@@ -85,7 +85,7 @@ async function bench(): Promise<void> {
       api: { keys: [{ name: 'bench', role: 'viewer', hash }] },
     }),
   );
-  const [port] = await freePorts(1);
+  const [port] = await reserveFreePorts(1);
   const address = `http://127.0.0.1:${port!}`;
   const child = spawn(
     process.execPath,

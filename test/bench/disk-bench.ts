@@ -33,7 +33,7 @@ try {
 }
 
 async function bench(): Promise<void> {
-  const client = await cluster.client();
+  const client = await cluster.createClient();
   await fillRandom(client, MEGABYTES * 1e6);
   console.log(
     `database ${formatMegabytes((await client.status()).dbSize)}, one disk for etcd and the spool file`,
@@ -94,7 +94,7 @@ async function bench(): Promise<void> {
 
 /** Simulates a cluster in use with up to 100 small writes per second. */
 async function writeSteadily(signal: AbortSignal): Promise<void> {
-  const client = await cluster.client();
+  const client = await cluster.createClient();
   for (let i = 0; !signal.aborted; i++) {
     await client.put(`/steady/${i % 100}`, `${i}`.padEnd(1000, '.'));
     await sleep(10);

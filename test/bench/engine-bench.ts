@@ -10,7 +10,13 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { churnKubeHour, EtcdCluster, fillKube, requireEtcd, requireRestic } from '@etcd-kloset/testing';
+import {
+  churnKubeHour,
+  EtcdCluster,
+  fillEtcdWithKubeObjects,
+  requireEtcd,
+  requireRestic,
+} from '@etcd-kloset/testing';
 import { runAndMeasure, median, type MeasuredRun } from './measured-run.ts';
 import { formatMegabytes, numberOption, printMeasurement, formatSeconds } from './report.ts';
 
@@ -40,8 +46,8 @@ try {
 }
 
 async function bench(): Promise<void> {
-  const client = await cluster.client();
-  const state = await fillKube(client);
+  const client = await cluster.createClient();
+  const state = await fillEtcdWithKubeObjects(client);
   await churnKubeHour(client, state);
   const endpoints = cluster.endpoints.join(',');
   console.log(`etcd ${tools.version}, database ${formatMegabytes((await client.status()).dbSize)}`);

@@ -8,7 +8,13 @@
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { lastRuns } from '@etcd-kloset/jobs';
-import { EtcdCluster, type EtcdVersion, fillKube, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import {
+  EtcdCluster,
+  type EtcdVersion,
+  fillEtcdWithKubeObjects,
+  requireEtcd,
+  requireRedis,
+} from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
 import { measureFreezes, measureKills } from './follow-faults.ts';
@@ -51,8 +57,8 @@ async function followManyClusters(): Promise<void> {
   const writing = new AbortController();
   try {
     console.log(`\n## ${clusters} clusters, followed by one process`);
-    const clients = await Promise.all(etcds.map((etcd) => etcd.client()));
-    for (const client of clients) await fillKube(client, { targetBytes: 1024 * 1024 });
+    const clients = await Promise.all(etcds.map((etcd) => etcd.createClient()));
+    for (const client of clients) await fillEtcdWithKubeObjects(client, { targetBytes: 1024 * 1024 });
     await system.runAll(OTHERS);
     // As V8 chooses it in a container of 512 MB.
     const follower = await system.run('follower', { NODE_OPTIONS: '--max-old-space-size=256' });

@@ -39,7 +39,7 @@ export function measureKills(kills: number, megabytes: number): Promise<void> {
     const [member] = etcd.members;
     const losses: number[] = [];
     while (losses.length < kills) {
-      const writer = await startWriter(await etcd.client());
+      const writer = await startWriter(await etcd.createClient());
       const follower = await follow();
       await sleep(Math.random() * 1000);
       const killedAt = performance.now();
@@ -63,13 +63,13 @@ export function measureFreezes(freezes: number, megabytes: number): Promise<void
   return withBed(megabytes, 3, async ({ etcd, cluster, follow }) => {
     const pauses: number[] = [];
     while (pauses.length < freezes) {
-      let writer = await startWriter(await etcd.client());
+      let writer = await startWriter(await etcd.createClient());
       const follower = await follow();
       await writer.stop();
       const watched = await findWatchedMember(etcd);
       const isLeader = pauses.length % 2 === 1;
       if (isLeader) await etcd.etcdctl(['move-leader', await readMemberId(etcd, watched)]);
-      writer = await startWriter(await etcd.client((watched + 1) % 3));
+      writer = await startWriter(await etcd.createClient((watched + 1) % 3));
       const begun = new Date();
       await sleep(2000 + Math.random() * 1000);
       etcd.members[watched]!.pause();
@@ -166,5 +166,5 @@ async function findWatchedMember({ endpoints }: EtcdCluster): Promise<number> {
 }
 
 async function readMemberId(etcd: EtcdCluster, member: number): Promise<string> {
-  return (await (await etcd.client(member)).status()).memberId.toString(16);
+  return (await (await etcd.createClient(member)).status()).memberId.toString(16);
 }

@@ -53,12 +53,12 @@ const take = (signal: AbortSignal): Promise<unknown> =>
     signal,
   });
 await followCluster({
-  inStore: (work) => work(opened),
+  withStoredCluster: (work) => work(opened),
   connection: { endpoints },
-  backUp: () => Promise.reject(new Error('the change log has a gap')),
+  takeFullSnapshot: () => Promise.reject(new Error('the change log has a gap')),
   everyMs,
   // One interval stands for a minute.
-  extraBases: takesExtraBases ? { take, minIntervalMs: 10 * everyMs } : undefined,
+  extraBases: takesExtraBases ? { takeSnapshot: take, minIntervalMs: 10 * everyMs } : undefined,
   signal: ending.signal,
   note: () => report(0),
   onStored: ({ revision }) => report(revision),

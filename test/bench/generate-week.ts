@@ -119,7 +119,7 @@ export async function generateHours(
       };
       const content = { description: await segment.buildHeader(), rows: segment.rows };
       chain.previous = await writer.put(cluster, content, segment.receivedAt);
-      await writer.settle();
+      await writer.waitForBackgroundUploads();
       ({ before } = segment.createNextSegment());
     }
   }
@@ -149,7 +149,7 @@ function addRevision(
 ): void {
   const moved = BigInt(revision + shift);
   for (const { key } of rows) key.writeBigUInt64BE(moved);
-  segment.add({ revision: moved, rows, gap: undefined }, { atMs, isLate: false });
+  segment.addRevision({ revision: moved, rows, gap: undefined }, { atMs, isLate: false });
   for (const { compacted, hashes = [], leases = {} } of segments) {
     if (compacted !== undefined) segment.compacted = [compacted[0] + shift, compacted[1] + shift];
     for (const each of hashes)
@@ -175,15 +175,19 @@ async function readRevisions(cluster: Cluster): Promise<Map<number, RecordedRevi
       (epoch) => ring.dataPrivateKey(epoch),
       place,
       head.id,
-    ).sections();
+    ).decryptSections();
     const rows = decodeRowsPayload(index, values);
     for (let row = 0; row < rows.count; row++) {
-      const bytes = Buffer.allocUnsafe(rows.size(row));
-      rows.write(row, bytes, 0);
-      if (!revisions.has(rows.main(row))) revisions.set(rows.main(row), { rows: [], segments: [] });
+      const bytes = Buffer.allocUnsafe(rows.boltRowSize(row));
+      rows.writeBoltRow(row, bytes, 0);
+      if (!revisions.has(rows.mainRevision(row)))
+        revisions.set(rows.mainRevision(row), { rows: [], segments: [] });
       revisions
-        .get(rows.main(row))!
-        .rows.push({ key: bytes.subarray(0, rows.keySize(row)), value: bytes.subarray(rows.keySize(row)) });
+        .get(rows.mainRevision(row))!
+        .rows.push({
+          key: bytes.subarray(0, rows.revisionKeySize(row)),
+          value: bytes.subarray(rows.revisionKeySize(row)),
+        });
     }
     // A hash from before the recording would end up in another hour.
     const hashes = head.hashes?.filter(({ revision }) => revisions.has(revision));

@@ -9,7 +9,7 @@ import {
   type ChurnReport,
   EtcdCluster,
   type EtcdVersion,
-  fillKube,
+  fillEtcdWithKubeObjects,
   requireEtcd,
 } from '@etcd-kloset/testing';
 import { makeTestStore } from '../e2e/support/test-store.ts';
@@ -26,8 +26,8 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
   const etcd = await EtcdCluster.start({ version, flags: ['--quota-backend-bytes=8000000000'] });
   const readEtcdCpuMs = (): number => readCpuMs(etcd.members[0]!.pid!);
   try {
-    const client = await etcd.client();
-    const state = await fillKube(client, { targetBytes: MEGABYTES * 1e6 });
+    const client = await etcd.createClient();
+    const state = await fillEtcdWithKubeObjects(client, { targetBytes: MEGABYTES * 1e6 });
     await churnKubeHour(client, state);
     const { dbSize } = await client.status();
     console.log(
@@ -195,7 +195,7 @@ async function measureEtcdRequests(endpoints: readonly string[]): Promise<EtcdRe
   const hashed = performance.now();
   const noEnd = Uint8Array.of(0);
   for (let key = noEnd, more = true; more;) {
-    const page = await client.listPage({ key, rangeEnd: noEnd, limit: 10_000 });
+    const page = await client.readKeysOnlyPage({ key, rangeEnd: noEnd, limit: 10_000 });
     key = Uint8Array.of(
       ...page.bytes.subarray(page.places[page.count * 2 - 2], page.places[page.count * 2 - 1]),
       0,

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { buildOnce, churnKubeHour, EtcdCluster, fillKube, run } from '@etcd-kloset/testing';
+import { buildOnce, churnKubeHour, EtcdCluster, fillEtcdWithKubeObjects, run } from '@etcd-kloset/testing';
 
 const FLAGS = ['--quota-backend-bytes=8000000000', '--election-timeout=1000'];
 
@@ -25,8 +25,8 @@ export async function startClusterOnKeptDatabase(megabytes: number, members: num
 async function generateSnapshot(megabytes: number, file: string): Promise<void> {
   const cluster = await EtcdCluster.start({ flags: FLAGS });
   try {
-    const client = await cluster.client();
-    await churnKubeHour(client, await fillKube(client, { targetBytes: megabytes * 1e6 }));
+    const client = await cluster.createClient();
+    await churnKubeHour(client, await fillEtcdWithKubeObjects(client, { targetBytes: megabytes * 1e6 }));
     await cluster.etcdctl(['snapshot', 'save', file]);
   } finally {
     await cluster.stop();

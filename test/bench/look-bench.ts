@@ -17,7 +17,7 @@ import {
 import { type KeyEntry, viewSnapshot } from '@etcd-kloset/inspect';
 import { openSnapshot } from '@etcd-kloset/restore';
 import { countingStorage, openStorage } from '@etcd-kloset/storage';
-import { EtcdCluster, fillKube, requireEtcd } from '@etcd-kloset/testing';
+import { EtcdCluster, fillEtcdWithKubeObjects, requireEtcd } from '@etcd-kloset/testing';
 import { writeLargeFile } from '../e2e/support/large-file.ts';
 import { runAndMeasure } from './measured-run.ts';
 import { formatMegabytes, numberOption, printMeasurement, formatSeconds } from './report.ts';
@@ -68,7 +68,7 @@ async function measureRemoteRequests(): Promise<void> {
   await requireEtcd('3.5', console.log);
   const etcd = await EtcdCluster.start();
   try {
-    await fillKube(await etcd.client(), { targetBytes: MEGABYTES * 1e6 });
+    await fillEtcdWithKubeObjects(await etcd.createClient(), { targetBytes: MEGABYTES * 1e6 });
     await run('backup', ...owner, '--cluster', 'prod', '--endpoints', etcd.endpoints.join(','));
   } finally {
     await etcd.stop();
@@ -90,7 +90,7 @@ async function measureRemoteRequests(): Promise<void> {
     let some: KeyEntry | undefined;
     for await (const [first] of view.entries({ prefix: Buffer.from('/registry/deployments/') }))
       some ??= first;
-    await view.read([some!], () => undefined);
+    await view.readValues([some!], () => undefined);
     const { get, bytesGot } = storage.counts;
     console.log(
       `  one key, the ${time} time: ${inKeys.get - before.get} requests with ${formatMegabytes(inKeys.bytesGot - before.bytesGot)} for keys, ` +

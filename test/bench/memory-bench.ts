@@ -10,7 +10,13 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { newApiKey } from '@etcd-kloset/platform';
-import { churnKubeHour, EtcdCluster, fillKube, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import {
+  churnKubeHour,
+  EtcdCluster,
+  fillEtcdWithKubeObjects,
+  requireEtcd,
+  requireRedis,
+} from '@etcd-kloset/testing';
 import { parse } from 'yaml';
 import { runJson } from '../e2e/support/command.ts';
 import { type ProgramName, ServiceProcess } from '../e2e/support/services/service-process.ts';
@@ -59,8 +65,8 @@ const redisServer = await requireRedis(console.log);
 const s3 = await startVersityBackend();
 const etcd = await EtcdCluster.start({ flags: ['--quota-backend-bytes=8000000000'] });
 try {
-  const client = await etcd.client();
-  const state = await fillKube(client, { targetBytes: numberOption('megabytes', 2000) * 1e6 });
+  const client = await etcd.createClient();
+  const state = await fillEtcdWithKubeObjects(client, { targetBytes: numberOption('megabytes', 2000) * 1e6 });
   for (const profile of chosen === undefined ? Object.keys(PROFILES) : [chosen]) {
     console.log(
       `\n## ${profile}: peak memory in MiB, database of ${formatMegabytes((await client.status()).dbSize)}`,

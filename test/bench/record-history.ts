@@ -7,7 +7,7 @@ import {
   churnKubeHour,
   type EtcdClient,
   EtcdCluster,
-  fillKube,
+  fillEtcdWithKubeObjects,
   requireEtcd,
   RestoredEtcd,
 } from '@etcd-kloset/testing';
@@ -41,7 +41,7 @@ export async function recordHistory(
   const backUp = ({ store, owner: ring }: TestStore) =>
     backupCluster({ store, ring, cluster: CLUSTER, connection: { endpoints }, verifyChangeLog: true });
   try {
-    const state = await fillKube(client, { targetBytes: megabytes * 1e6 });
+    const state = await fillEtcdWithKubeObjects(client, { targetBytes: megabytes * 1e6 });
     const hourStarts = [(await backUp(recorded)).revision];
     const write = async () => {
       for (let hour = 1; ; hour++) {

@@ -12,8 +12,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import {
   EtcdCluster,
-  fillKube,
-  freePorts,
+  fillEtcdWithKubeObjects,
+  reserveFreePorts,
   KubeApiserver,
   makeCertificates,
   requireEtcd,
@@ -85,8 +85,8 @@ async function bench(megabytes: number): Promise<void> {
 async function backUpCluster(targetBytes: number): Promise<number> {
   const cluster = await EtcdCluster.start({ flags: ['--quota-backend-bytes=8000000000'] });
   try {
-    const client = await cluster.client();
-    await fillKube(client, { targetBytes });
+    const client = await cluster.createClient();
+    await fillEtcdWithKubeObjects(client, { targetBytes });
     // The generated Services have IP addresses that no kube-apiserver allocated. It would exit while
     // repairing thousands of them.
     await client.delete('/registry/services/specs/', '/registry/services/specs0');
@@ -127,7 +127,7 @@ async function recoverHosts(): Promise<void> {
 async function recoverHost(): Promise<{ recover: number; apiserver: number }> {
   const root = mkdtempSync(path.join(folder, 'host-'));
   const reaper = startReaper(root);
-  const [clientPort, peerPort] = (await freePorts(2)) as [number, number];
+  const [clientPort, peerPort] = (await reserveFreePorts(2)) as [number, number];
   const member = { name: 'bench', clientPort, peerPort };
   const host = new SimulatedHost('kubeadm', root, member, `bench=http://127.0.0.1:${peerPort}`, {
     tools,
@@ -145,14 +145,14 @@ async function recoverHost(): Promise<{ recover: number; apiserver: number }> {
   } finally {
     await host.remove();
     rmSync(root, { recursive: true, force: true });
-    reaper.dismiss();
+    reaper.cancelCleanup();
   }
 }
 
 async function recover(restore: Restore): Promise<Recovery> {
   const start = performance.now();
   let restored = start;
-  const etcd = await RestoredEtcd.from(tools, async (member) => {
+  const etcd = await RestoredEtcd.restoreAndStart(tools, async (member) => {
     await restore(member);
     restored = performance.now();
   });

@@ -9,7 +9,13 @@ import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { availableParallelism } from 'node:os';
 import { type BackupResult, readEvents } from '@etcd-kloset/jobs';
-import { churnKubeHour, EtcdCluster, fillKube, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import {
+  churnKubeHour,
+  EtcdCluster,
+  fillEtcdWithKubeObjects,
+  requireEtcd,
+  requireRedis,
+} from '@etcd-kloset/testing';
 import { callApi } from '../e2e/support/services/api-calls.ts';
 import { triggerSchedules } from '../e2e/support/services/trigger-schedules.ts';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
@@ -59,10 +65,10 @@ const system = await TestSystem.start({
 });
 const clock = new BackupClock(system.redis);
 try {
-  const client = await large.client();
-  const state = await fillKube(client, { targetBytes: MEGABYTES * 1024 * 1024 });
-  await fillKube(await middle.client(), { targetBytes: 40 * 1024 * 1024 });
-  await fillKube(await small.client(), { targetBytes: 1024 * 1024 });
+  const client = await large.createClient();
+  const state = await fillEtcdWithKubeObjects(client, { targetBytes: MEGABYTES * 1024 * 1024 });
+  await fillEtcdWithKubeObjects(await middle.createClient(), { targetBytes: 40 * 1024 * 1024 });
+  await fillEtcdWithKubeObjects(await small.createClient(), { targetBytes: 1024 * 1024 });
   await system.run('api');
   await system.runAll(WORKERS);
   console.log(

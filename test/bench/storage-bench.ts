@@ -11,7 +11,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { EtcdCluster, fillKube, requireEtcd, requireRclone } from '@etcd-kloset/testing';
+import { EtcdCluster, fillEtcdWithKubeObjects, requireEtcd, requireRclone } from '@etcd-kloset/testing';
 import { runAndMeasure, median } from './measured-run.ts';
 import {
   localBackend,
@@ -49,8 +49,8 @@ const sealed = path.join(folder, 'sealed');
 let stores = 0;
 
 try {
-  const client = await cluster.client();
-  await fillKube(client, { targetBytes: MEGABYTES * 1024 * 1024 });
+  const client = await cluster.createClient();
+  await fillEtcdWithKubeObjects(client, { targetBytes: MEGABYTES * 1024 * 1024 });
   await run({}, 'init', sealed, '--generate-identity', identity);
   await run({}, 'keys', 'writer', ...ownerArguments(sealed), '--output', writer);
   await backup(sealed, {});
@@ -117,12 +117,12 @@ async function bench(places: RemotePlaces): Promise<void> {
 async function benchLatency(places: RemotePlaces, proxy: RemotePlaces['proxy'] & object): Promise<void> {
   const ratios: number[] = [];
   for (let i = 0; i < ROUNDS; i++) {
-    proxy.slow({ delayMs: 0 });
+    proxy.setLinkSpeed({ delayMs: 0 });
     const near = await firstBackup({ url: places.url(`near-${stores++}`, 'proxy'), env: places.env });
     const far = await firstBackup({ url: places.url(`far-${stores++}`, 'proxy'), env: places.env }, () =>
-      proxy.slow({ delayMs: LATENCY / 2 }),
+      proxy.setLinkSpeed({ delayMs: LATENCY / 2 }),
     );
-    proxy.slow({ delayMs: 0 });
+    proxy.setLinkSpeed({ delayMs: 0 });
     ratios.push(far / near);
     console.log(
       `  first backup ${formatSeconds(near)}, with ${LATENCY} ms of added round-trip time ${formatSeconds(far)}`,

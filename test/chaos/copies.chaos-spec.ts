@@ -20,7 +20,7 @@ await describeWith(requireEtcd('3.5'), 'a storage writer that is killed during r
   beforeAll(async () => {
     folder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-copies-'));
     etcd = await EtcdCluster.start();
-    await fillRandom(await etcd.client(), 120 * MIB);
+    await fillRandom(await etcd.createClient(), 120 * MIB);
     system = await TestSystem.start({
       redisServer: await requireRedis(),
       stores: ['main', 'offsite'],

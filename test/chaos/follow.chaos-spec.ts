@@ -47,7 +47,7 @@ await describeWith(
     beforeAll(async () => {
       say(`seed ${SEED}, ${ROUNDS} rounds`);
       etcd = await EtcdCluster.start();
-      writer = await etcd.client();
+      writer = await etcd.createClient();
       toEtcd = await TcpProxy.start(Number(etcd.members[0]!.address.split(':')[1]));
       system = await TestSystem.start({
         redisServer,
@@ -103,11 +103,11 @@ await describeWith(
       },
       'a follower is cut off from Redis'() {
         const { proxy } = random.pick(followers);
-        proxy.cut(random.pick(['drop', 'blackhole']));
+        proxy.interruptNetwork(random.pick(['drop', 'blackhole']));
         return Promise.resolve(() => proxy.heal());
       },
       'all are cut off from etcd'() {
-        toEtcd.cut(random.pick(['drop', 'blackhole']));
+        toEtcd.interruptNetwork(random.pick(['drop', 'blackhole']));
         return Promise.resolve(() => toEtcd.heal());
       },
       async 'the store is unavailable'() {

@@ -42,7 +42,7 @@ await describeWith(requireEtcd('3.5'), 'backups and restores that get SIGKILL at
   it(
     `lose no acknowledged snapshot and leave a working store, in ${ROUNDS} rounds`,
     async () => {
-      const client = await cluster.client();
+      const client = await cluster.createClient();
       for (let i = 0; i < 400; i++) {
         await client.txn(
           Array.from({ length: 20 }, (_, k) => ({ key: `/k/${i}-${k}`, value: text(i + k, 2500) })),

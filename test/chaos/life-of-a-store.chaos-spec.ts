@@ -151,7 +151,7 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
   it(
     `lose no object that a committed snapshot needs, in ${ROUNDS} rounds of kills and pauses`,
     async () => {
-      const client = await etcd.client();
+      const client = await etcd.createClient();
       const workers = WORKS.map((work) => ({ work, child: startWorker(work) }));
       let before: Promise<void> = Promise.resolve();
       let most = 0;

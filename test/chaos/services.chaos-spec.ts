@@ -172,7 +172,7 @@ await describeWith(requireEtcd('3.5'), 'services that are killed, paused and dis
     const restored = await RestoredEtcd.fromFile(tools, file);
     try {
       const etcd = cluster.startsWith('single') ? system.single : system.three;
-      const live = await (await etcd.client()).hashKV(BigInt(revision));
+      const live = await (await etcd.createClient()).hashKV(BigInt(revision));
       expect((await restored.client.hashKV(BigInt(revision))).hash).toBe(live.hash);
     } finally {
       await restored.stop();

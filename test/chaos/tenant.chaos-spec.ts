@@ -28,7 +28,7 @@ await describeWith(requireEtcd('3.5'), 'a tenant of 100,000 keys', () => {
   beforeAll(async () => {
     folder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-tenant-'));
     cluster = await EtcdCluster.start();
-    client = await cluster.client();
+    client = await cluster.createClient();
     const [store, identity] = [path.join(folder, 'store'), path.join(folder, 'identity')];
     env = {
       ETCD_KLOSET_STORE: store,

@@ -240,7 +240,7 @@ class Life {
       }
       if (meanwhile !== undefined) await Promise.race([meanwhile, isWaited.promise]);
     });
-    this.#two.advanceClock(PACE.settledMs);
+    this.#two.advanceClock(PACE.deletionWindowMs);
     hasEnded.resolve(undefined);
     await meanwhile;
     await this.#two.verifyAgainstModel(meanwhile === undefined ? [first] : [first, second]);
@@ -282,7 +282,7 @@ await describeWith(requireEtcd('3.5'), 'a store and its copy', () => {
     'keep every acknowledged snapshot under random operations in random order',
     async () => {
       const end = Date.now() + SECONDS * 1000;
-      const client = await etcd.client();
+      const client = await etcd.createClient();
       const faults: string[] = [];
       let steps = 0;
       for (let seed = SEED; Date.now() < end; seed++) {

@@ -431,7 +431,7 @@ await describeWith(
       expect(late.message).toContain('The BackupTarget nobody does not exist');
       const refused = await untilCondition(otherTeam, 'Failed', 'Failed');
       expect(refused.message).toContain('label team');
-      await expect(kube.client.change(runWithoutTarget, { spec: { target: 'web' } })).rejects.toThrow(
+      await expect(kube.client.mergePatch(runWithoutTarget, { spec: { target: 'web' } })).rejects.toThrow(
         'create a new BackupRun',
       );
     });
@@ -479,13 +479,13 @@ await describeWith(
     it('sends a renewed certificate to the API', async () => {
       const secret = '/api/v1/namespaces/shop-1/secrets/etcd-client';
       const { data } = await kube.client.get<{ data: Record<string, string> }>(secret);
-      await kube.client.change(secret, {
+      await kube.client.mergePatch(secret, {
         data: { 'ca.crt': await readFile(tenant.certificates!.stranger.ca, 'base64') },
       });
       expect((await untilCondition(first, 'Ready', 'Unreachable', { minutes: 3 })).message).toContain(
         'did not sign',
       );
-      await kube.client.change(secret, { data });
+      await kube.client.mergePatch(secret, { data });
       await untilCondition(first, 'Ready', 'Reached', { minutes: 3 });
     });
 
@@ -520,7 +520,7 @@ await describeWith(
       await Promise.all([
         ...gone.map((name) => kube.client.delete(`${targets}/${name}`)),
         ...changed.map((name) =>
-          kube.client.change(`${targets}/${name}`, { spec: { objectiveSeconds: 600 } }),
+          kube.client.mergePatch(`${targets}/${name}`, { spec: { objectiveSeconds: 600 } }),
         ),
         restart(),
       ]);
@@ -596,7 +596,7 @@ await describeWith(
       });
       const { items } = await kube.client.list(resourcePath('backuptargets', 'strangers'));
       expect(items.map(({ metadata }) => metadata.name).sort()).toEqual(['hosted-1', 'web']);
-      await kube.client.change(`${sets}/hosted-1`, { spec: { replicas: 5 } });
+      await kube.client.mergePatch(`${sets}/hosted-1`, { spec: { replicas: 5 } });
       await restart();
       await eventually('the target has the endpoints of five members', MINUTE, async () => {
         const { spec } = await kube.client.get(`${resourcePath('backuptargets', 'strangers')}/hosted-1`);
@@ -622,7 +622,7 @@ await describeWith(
       const { newestProven: old } = (await readClusterView(WEB)).status;
       expect(old).toBeDefined();
       await untilCondition(first, 'Protected', 'NoProvenBackup');
-      await kube.client.change(first, { spec: { schedule: { ...schedule, paused: false } } });
+      await kube.client.mergePatch(first, { spec: { schedule: { ...schedule, paused: false } } });
       await untilCondition(first, 'Protected', 'Proven');
       expect((await readClusterView(WEB)).status.newestProven!.id).not.toBe(old!.id);
     });

@@ -2,7 +2,7 @@ import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
 import { openStorage } from '@etcd-kloset/storage';
 import {
-  allowAllBut,
+  buildPolicyAllowingAllExcept,
   describeWith,
   EtcdCluster,
   MinioServer,
@@ -63,7 +63,7 @@ await describeWith(tools, 'the command', ([, redisProgram, minioProgram]) => {
   async function getUserWithout(permissions: readonly string[]): Promise<NodeJS.ProcessEnv> {
     const key = permissions.join();
     if (!users.has(key))
-      users.set(key, await minio.addUser(`user-${users.size}`, allowAllBut(...permissions)));
+      users.set(key, await minio.addUser(`user-${users.size}`, buildPolicyAllowingAllExcept(...permissions)));
     return users.get(key)!;
   }
 

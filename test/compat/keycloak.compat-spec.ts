@@ -1,13 +1,19 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { describeWith, freePorts, provideTool, ServerProcess, temporaryFolder } from '@etcd-kloset/testing';
+import {
+  describeWith,
+  reserveFreePorts,
+  provideTool,
+  ServerProcess,
+  temporaryFolder,
+} from '@etcd-kloset/testing';
 import { type Browser, type Page } from 'playwright-core';
 import { parse } from 'yaml';
 import { openBrowser } from '../console/support/browser.ts';
 import { requirePrograms, type Services, startServices } from '../console/support/services.ts';
 
 const folder = temporaryFolder();
-const [keycloakPort, apiPort] = await freePorts(2);
+const [keycloakPort, apiPort] = await reserveFreePorts(2);
 const KEYCLOAK = `http://localhost:${keycloakPort!}`;
 const CONSOLE = `http://127.0.0.1:${apiPort!}`;
 const SECRET = 'the secret of the client';

@@ -134,8 +134,8 @@ async function backUpAndDamageCluster(tools: EtcdTools, program: string, setting
     ];
     await runJson([...backup, '--require-proof']);
 
-    await client.change(`${CONFIG_MAPS}/web`, { data: { greeting: 'wrong' } });
-    await client.change(`${SECRETS}/web`, { stringData: { password: 'lost' } });
+    await client.mergePatch(`${CONFIG_MAPS}/web`, { data: { greeting: 'wrong' } });
+    await client.mergePatch(`${SECRETS}/web`, { stringData: { password: 'lost' } });
     await client.create(CONFIG_MAPS, { metadata: { name: 'unwanted' } });
     await client.delete(`${DEPLOYMENTS}/web`);
     // Deleting the CRD also deletes all objects of its kind.
@@ -152,7 +152,7 @@ async function backUpAndDamageCluster(tools: EtcdTools, program: string, setting
 }
 
 function toDataDir(tools: EtcdTools, folder: string): Promise<RestoredEtcd> {
-  return RestoredEtcd.from(tools, async ({ name, peerUrl, dataDir }) => {
+  return RestoredEtcd.restoreAndStart(tools, async ({ name, peerUrl, dataDir }) => {
     const restored = await runJson([
       ...['restore', 'latest', ...ownerArguments(folder), '--data-dir', dataDir, '--etcdutl', tools.etcdutl!],
       ...['--name', name, '--initial-cluster', `${name}=${peerUrl}`],

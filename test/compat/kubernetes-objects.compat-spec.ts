@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   decodeObject,
   type JsonObject,
-  resolveObjectName,
+  listEtcdKeysForKubectlName,
   findRecreatingComponent,
   toManifest,
   type ObjectKey,
@@ -90,7 +90,7 @@ await describeWith(
       // Give a Secret an owner that will be deleted and recreated with a different uid.
       const { metadata } = await kube.client.get(`${DEPLOYMENTS}/a`);
       const owner = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'a', uid: metadata.uid };
-      await kube.client.change(`${SECRETS}/a`, { metadata: { ownerReferences: [owner] } });
+      await kube.client.mergePatch(`${SECRETS}/a`, { metadata: { ownerReferences: [owner] } });
       // Wait until the controllers have started to create pods.
       await until(
         async () => (await kube.client.list(`/api/v1/namespaces/${NAMESPACE}/pods`)).items.length > 3,
@@ -118,7 +118,7 @@ await describeWith(
     /** Returns all objects in etcd, decrypted and decoded. */
     async function stored(): Promise<readonly Stored[]> {
       const opener = createDecryptor([configuration]);
-      const client = await cluster.client();
+      const client = await cluster.createClient();
       const { kvs } = await client.range(PREFIXES[0]!, { rangeEnd: '/registry0' });
       return kvs.map(({ key, value, modRevision }) => {
         const found = decodeObject(opener.decrypt(key, value));
@@ -161,15 +161,15 @@ await describeWith(
         const { resources } = await kube.client.get<{ resources: readonly Resource[] }>(version);
         for (const { name, singularName, shortNames = [], namespaced, verbs } of resources) {
           if (!verbs.includes('list') || name === 'componentstatuses' || name === 'widgets') continue;
-          const [expected] = resolveObjectName(`${name}/x`, { namespace: 'ns', prefixes: PREFIXES });
+          const [expected] = listEtcdKeysForKubectlName(`${name}/x`, { namespace: 'ns', prefixes: PREFIXES });
           expect([name, expected?.endsWith(namespaced ? '/ns/x' : '/x'), expected?.includes('/ns/')]).toEqual(
             [name, true, namespaced],
           );
           for (const word of [singularName, ...shortNames])
-            expect([word, resolveObjectName(`${word}/x`, { namespace: 'ns', prefixes: PREFIXES })]).toEqual([
+            expect([
               word,
-              [expected],
-            ]);
+              listEtcdKeysForKubectlName(`${word}/x`, { namespace: 'ns', prefixes: PREFIXES }),
+            ]).toEqual([word, [expected]]);
           keys.delete(name);
         }
       }
@@ -219,7 +219,7 @@ await describeWith(
     });
 
     it('gives manifests that convert removed API versions and keep the IP address of a Service', async () => {
-      const client = await cluster.client();
+      const client = await cluster.createClient();
       const metadata = { name: 'old', namespace: NAMESPACE };
       await client.put(
         `/registry/roles/${NAMESPACE}/old`,

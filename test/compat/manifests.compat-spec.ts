@@ -95,7 +95,7 @@ await describeWith(
     it.each(given)('accepts $name and its pods', async ({ objects }) => {
       // Apply this variant's namespace labels, because variants use different Pod Security levels.
       for (const { metadata } of objects.filter(({ kind }) => kind === 'Namespace'))
-        await kube.client.change(`/api/v1/namespaces/${metadata.name}`, { metadata });
+        await kube.client.mergePatch(`/api/v1/namespaces/${metadata.name}`, { metadata });
       const pods = listPods(objects).map(({ kind, name, namespace, labels, spec }) => ({
         apiVersion: 'v1',
         kind: 'Pod',

@@ -70,7 +70,7 @@ for (const release of BEFORE) {
     it('restores an incremental snapshot, and deduplicates a new backup against it', async () => {
       const tools = await requireEtcd();
       const words = ['--store', at.storeFolder, '--passphrase-file', file('passphrase')];
-      const client = await etcd.client();
+      const client = await etcd.createClient();
       const backUp = () =>
         backupCluster({
           store: at.store,

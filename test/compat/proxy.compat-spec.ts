@@ -31,7 +31,7 @@ await describeWith(tools, 'through tinyproxy,', ([proxyProgram, minioProgram]) =
       EtcdCluster.start(),
     ]);
     // A chunk of this size is uploaded with `Expect: 100-continue`.
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     for (const key of ['a', 'b', 'c']) await client.put(key, randomBytes(1_000_000));
   });
   afterAll(() => Promise.all([proxy.stop(), minio.stop(), etcd.stop()]));
@@ -50,7 +50,7 @@ await describeWith(tools, 'through tinyproxy,', ([proxyProgram, minioProgram]) =
         ...proxy.environment,
         ...minio.credentials,
         XDG_CACHE_HOME: folder,
-        ETCD_KLOSET_STORE: `s3://${scheme}/etcd?endpoint=${await proxy.publish(minio.endpoint, scheme)}`,
+        ETCD_KLOSET_STORE: `s3://${scheme}/etcd?endpoint=${await proxy.exposeLocalServer(minio.endpoint, scheme)}`,
         ETCD_KLOSET_KEY_FILE: key,
       };
       const backup = ['backup', '--endpoints', etcd.endpoints.join(), '--cluster'];
@@ -85,7 +85,7 @@ await describeWith(tools, 'through tinyproxy,', ([proxyProgram, minioProgram]) =
       });
       await once(receiver.listen(0, '127.0.0.1'), 'listening');
       try {
-        const url = await proxy.publish(
+        const url = await proxy.exposeLocalServer(
           `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`,
           scheme,
         );

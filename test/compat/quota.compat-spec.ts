@@ -64,7 +64,7 @@ await describeWith(
         ETCD_KLOSET_KEY_FILE: key,
       };
       const backUp = async (): Promise<CommandResult> => {
-        const client = await etcd.client();
+        const client = await etcd.createClient();
         await client.compact(await client.put('key', randomBytes(900_000)), true);
         return runCommand(
           ['backup', '--json', '--cluster', 'prod', '--endpoints', etcd.endpoints.join()],

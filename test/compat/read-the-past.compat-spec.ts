@@ -3,7 +3,7 @@ import path from 'node:path';
 import {
   describeWith,
   EtcdCluster,
-  freePorts,
+  reserveFreePorts,
   KubeApiserver,
   provideTool,
   requireEtcd,
@@ -56,7 +56,7 @@ await describeWith(
       const env = {
         PATH: `${at('bin')}:/usr/bin:/bin`,
         HOME: folder,
-        PORT: String((await freePorts(1))[0]),
+        PORT: String((await reserveFreePorts(1))[0]),
         ETCD_KLOSET_STORE: at('store'),
         ETCD_KLOSET_CLUSTER: 'prod',
         ETCD_KLOSET_KEY_FILE: at('identity.txt'),

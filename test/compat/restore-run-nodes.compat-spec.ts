@@ -57,7 +57,7 @@ await describeWith(
       await bed.nodes.setNode(node, { isLost: true });
       await bed.nodes.addNode(node.replace(/1$/, '2'));
       const status = { conditions: [{ type: 'Ready', status: 'False' }] };
-      await bed.kube.client.change(`/api/v1/namespaces/${hosted.name}/pods/${pod}/status`, { status });
+      await bed.kube.client.mergePatch(`/api/v1/namespaces/${hosted.name}/pods/${pod}/status`, { status });
     }
 
     /** Makes a member Pending for good, by cordoning the only node of its zone. */

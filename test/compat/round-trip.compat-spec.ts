@@ -10,7 +10,7 @@ for (const version of ETCD_VERSIONS) {
       const at = await makeTestStore();
       const cluster = await EtcdCluster.start({ version, members: 3 });
       try {
-        const client = await cluster.client();
+        const client = await cluster.createClient();
         for (let round = 0; round < 60; round++) {
           await client.txn(
             Array.from({ length: 50 }, (_, k) => ({

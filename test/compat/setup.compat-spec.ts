@@ -4,7 +4,7 @@ import { findCommands } from '@etcd-kloset/cli/testing';
 import { buildS3Policy, formatCredentialsFile } from '@etcd-kloset/storage/s3-access';
 import {
   describeWith,
-  freePorts,
+  reserveFreePorts,
   MinioServer,
   type Reaper,
   requireEtcd,
@@ -58,7 +58,8 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
   }
 
   function watchFollowers(): void {
-    for (const file of globSync(`${folder}/cp*/run/*.pid`)) reaper.watch(Number(readFileSync(file, 'utf8')));
+    for (const file of globSync(`${folder}/cp*/run/*.pid`))
+      reaper.killOnExit(Number(readFileSync(file, 'utf8')));
   }
 
   beforeAll(async () => {
@@ -68,7 +69,7 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       WebhookReceiver.start(() => ({ status: 200 })),
     ]);
     await Promise.all([minio.makeBucket('plain'), minio.makeBucket('locked', { objectLock: true })]);
-    const ports = await freePorts(6);
+    const ports = await reserveFreePorts(6);
     const members = [0, 1, 2].map((at) => ({
       name: `cp${at + 1}`,
       clientPort: ports[2 * at]!,
@@ -89,7 +90,7 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     clearInterval(writes);
     for (const host of hosts) await systemctl(host, 'stop', 'etcd-follow.service');
     await Promise.all([minio.stop(), receiver.stop(), ...hosts.map((host) => host.remove())]);
-    reaper.dismiss();
+    reaper.cancelCleanup();
   });
 
   it('gives the hosts no credentials that can delete unlocked backups, and prints the policy that they need', async () => {

@@ -42,7 +42,7 @@ await describeWith(
     beforeAll(async () => {
       folder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-tenant-'));
       shared = await EtcdCluster.start({ fsync: false });
-      etcd = await shared.client();
+      etcd = await shared.createClient();
       kube = await start(shared.endpoints[0]!);
       const { client } = kube;
       for (const [place, object] of BUILT_IN) await client.create(place, object);

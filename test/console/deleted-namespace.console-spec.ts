@@ -97,7 +97,7 @@ await describeWith(
       await backupThroughApi(api, 'prod');
 
       // Only the change log has these two writes.
-      await kube.client.change(`${SHOP}/configmaps/app-0`, { data: { colour: 'blue' } });
+      await kube.client.mergePatch(`${SHOP}/configmaps/app-0`, { data: { colour: 'blue' } });
       await kube.client.create(`${SHOP}/secrets`, {
         metadata: { name: 'late' },
         data: { password: encode('late') },

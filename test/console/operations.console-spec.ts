@@ -56,7 +56,7 @@ await describeConsole('daily operations in the console', (fixture) => {
       await goTo(page, 'clusters/far');
       const backedUp = page.getByRole('row').filter({ hasText: 'Backed up' });
       const before = await backedUp.count();
-      proxy.slow({ bytesPerSecond: 200_000 });
+      proxy.setLinkSpeed({ bytesPerSecond: 200_000 });
       await page.getByRole('button', { name: 'Back up now', exact: true }).click();
       const running = page.getByRole('group', { name: 'Backup in progress' });
       const first = await running.getByText(/\d [kM]B of /).innerText();
@@ -64,7 +64,7 @@ await describeConsole('daily operations in the console', (fixture) => {
       expect(await running.innerText()).toContain('Reading from etcd');
       expect(await findAccessibilityProblems(page)).toEqual([]);
       expect(streams.size).toBe(1);
-      proxy.slow({ bytesPerSecond: undefined });
+      proxy.setLinkSpeed({ bytesPerSecond: undefined });
       await running.waitFor({ state: 'detached' });
       await backedUp.nth(before).waitFor();
       await page.getByText('Unscheduled', { exact: true }).waitFor();

@@ -19,7 +19,7 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
 
   beforeAll(async () => {
     etcd = await EtcdCluster.start();
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     await client.put('/state', 'in the snapshot');
     const api = { apiUrl: install.services.address, apiKey: install.services.adminKey };
     const params = { path: { cluster: 'prod' } };
@@ -56,7 +56,7 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
     const script = `#!/bin/sh\nexec "${process.execPath}" "${path.resolve('apps/cli/bin/etcd-kloset.js')}" "$@"\n`;
     await writeFile(path.join(cwd, 'etcd-kloset'), script, { mode: 0o755 });
     const env = { HOME: cwd, PATH: [cwd, path.dirname(programs.etcd.etcd), process.env['PATH']].join(':') };
-    const restored = await RestoredEtcd.from(programs.etcd, async ({ dataDir }) => {
+    const restored = await RestoredEtcd.restoreAndStart(programs.etcd, async ({ dataDir }) => {
       await run('sh', ['-ec', commands.join('\n').replace('/var/lib/etcd-restored', dataDir)], { cwd, env });
     });
     try {

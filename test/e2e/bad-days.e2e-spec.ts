@@ -32,7 +32,7 @@ await describeWith(requireEtcd('3.5'), 'the CLI with a full disk or an interrupt
   };
   beforeAll(async () => {
     cluster = await EtcdCluster.start({ tls: 'server' });
-    const client = await cluster.client();
+    const client = await cluster.createClient();
     for (let i = 0; i < 70; i++) await client.put(`/k/${i}`, noise(i, 100_000));
     await runCommand(['init', store(), '--generate-identity', file('identity')]);
   });

@@ -13,12 +13,12 @@ await describeWith(requireEtcd('3.5'), 'a cluster with one corrupt member', () =
     const at = await makeTestStore();
     const cluster = await EtcdCluster.start({ members: 3 });
     try {
-      const client = await cluster.client();
+      const client = await cluster.createClient();
       for (let i = 0; i < 50; i++) await client.put(`/k/${i}`, `${TRUE} ${i}`);
-      const index = (await cluster.leader()) === 0 ? 1 : 0;
+      const index = (await cluster.waitForLeaderIndex()) === 0 ? 1 : 0;
       const corrupt = cluster.members[index]!;
       // The member may lag. A linearizable read through it waits until it has applied all writes.
-      await (await cluster.client(index)).range('/k/0');
+      await (await cluster.createClient(index)).range('/k/0');
       await corrupt.stop();
       await falsify(path.join(corrupt.dataDir, 'member', 'snap', 'db'));
       await corrupt.start();

@@ -68,8 +68,8 @@ describe('a damaged store', () => {
     string
   >;
   const file = (name: string) => path.join(at.folder, name);
-  const alpha = () => at.owner.clusterIdOf('alpha');
-  const beta = () => at.owner.clusterIdOf('beta');
+  const alpha = () => at.owner.getClusterId('alpha');
+  const beta = () => at.owner.getClusterId('beta');
 
   const importSnapshot = (options: Partial<ImportOptions> & Pick<ImportOptions, 'cluster' | 'file'>) =>
     importFile({ store: at.store, ring: at.owner, ...options });

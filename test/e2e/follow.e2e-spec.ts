@@ -53,7 +53,7 @@ await describeWith(requireEtcd(), 'the follow command', () => {
       running = startCommand([...words, '--endpoints', etcd.endpoints.join(',')]);
       return running;
     };
-    const writer = await etcd.client();
+    const writer = await etcd.createClient();
     const before = Number(await writer.put('a', 'before'));
 
     const killed = start();
@@ -119,7 +119,7 @@ await describeWith(requireEtcd(), 'the follow command', () => {
       '--endpoints',
       etcd.endpoints.join(','),
     ];
-    const to = Number(await (await etcd.client()).put('a', 'in etcd'));
+    const to = Number(await (await etcd.createClient()).put('a', 'in etcd'));
     expect((await runCommand([...backup, '--verify-change-log'])).code).toBe(0);
     await putMismatchingSegment(await openSnapshot(at.store, at.owner, 'latest', 'prod'));
     expect(await runCommand([...backup, '--verify-change-log'])).toMatchObject({

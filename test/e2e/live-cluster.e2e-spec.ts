@@ -30,7 +30,7 @@ await describeWith(requireEtcd('3.5'), 'a live cluster', (tools) => {
   beforeAll(async () => {
     at = await makeTestStore();
     cluster = await EtcdCluster.start();
-    client = await cluster.client();
+    client = await cluster.createClient();
   });
   afterAll(async () => {
     await cluster.stop();

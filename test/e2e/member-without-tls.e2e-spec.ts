@@ -11,7 +11,7 @@ await describeWith(requireEtcd(), 'a TLS cluster in which one member serves with
   beforeAll(async () => {
     at = await makeTestStore();
     cluster = await EtcdCluster.start({ members: 2, tls: 'server', auth: true });
-    await (await cluster.client()).put('/app/name', 'value');
+    await (await cluster.createClient()).put('/app/name', 'value');
     const [, second] = cluster.members;
     plain = `http://${second!.address}`;
     await second!.stop();

@@ -27,7 +27,7 @@ await describeWith(requireEtcd(), 'an old member that restarts after the cluster
     await runJson(['init', path.join(folder, 'store'), '--generate-identity', identity]);
     await cluster.etcdctl(['put', 'app/state', 'good']);
     await runJson(['backup', ...owner, '--endpoints', cluster.endpoints.join(',')]);
-    const clients = await Promise.all([0, 1, 2].map((member) => cluster.client(member)));
+    const clients = await Promise.all([0, 1, 2].map((member) => cluster.createClient(member)));
     for (let i = 0; i < 100; i++) await clients[i % 3]!.put('app/state', `bad ${i}`);
   });
   afterAll(async () => {
@@ -68,7 +68,8 @@ await describeWith(requireEtcd(), 'an old member that restarts after the cluster
       await cluster.etcdctl(['put', 'app/new', time], { member: 1 });
 
       await three.start({ until: 'launched' });
-      const isRefused = async (): Promise<boolean> => (await three.log()).includes('cluster ID mismatch');
+      const isRefused = async (): Promise<boolean> =>
+        (await three.readLogTail()).includes('cluster ID mismatch');
       for (const until = Date.now() + 60_000; !(await isRefused()) && Date.now() < until;) await sleep(100);
       expect(await isRefused()).toBe(true);
       // Give the old member's Raft log time to overwrite the restored data, if it can.

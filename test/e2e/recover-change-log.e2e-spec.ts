@@ -4,7 +4,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   describeWith,
-  freePorts,
+  reserveFreePorts,
   needs,
   type Reaper,
   requireEtcd,
@@ -35,7 +35,7 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
 
   beforeAll(async () => {
     reaper = startReaper(folder);
-    const [clientPort, peerPort] = await freePorts(2);
+    const [clientPort, peerPort] = await reserveFreePorts(2);
     const member = { name: 'alone', clientPort: clientPort!, peerPort: peerPort! };
     const root = path.join(folder, 'host');
     mkdirSync(root);
@@ -49,7 +49,7 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
   afterAll(async () => {
     follower?.process.kill('SIGKILL');
     await host.remove();
-    reaper.dismiss();
+    reaper.cancelCleanup();
   });
 
   async function waitForChangeLog(revision: number): Promise<void> {

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import path from 'node:path';
 import {
   describeWith,
-  freePorts,
+  reserveFreePorts,
   needs,
   type Reaper,
   requireEtcd,
@@ -46,7 +46,7 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
   };
 
   async function startHost(name: string): Promise<SimulatedHost> {
-    const [clientPort, peerPort] = (await freePorts(2)) as [number, number];
+    const [clientPort, peerPort] = (await reserveFreePorts(2)) as [number, number];
     const options = { tools, reaper, flags: ['--election-timeout=500'] };
     return new SimulatedHost(
       'kubeadm',
@@ -101,7 +101,7 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
   });
   afterAll(async () => {
     await prod.remove();
-    reaper.dismiss();
+    reaper.cancelCleanup();
   });
 
   describe.each([

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   describeWith,
   EtcdClient,
-  freePorts,
+  reserveFreePorts,
   type Reaper,
   requireEtcd,
   run,
@@ -46,7 +46,7 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
 
   beforeAll(async () => {
     reaper = startReaper(folder);
-    const [clientPort, peerPort] = await freePorts(2);
+    const [clientPort, peerPort] = await reserveFreePorts(2);
     const member = { name: 'alone', clientPort: clientPort!, peerPort: peerPort! };
     const root = path.join(folder, 'host');
     mkdirSync(root);
@@ -62,7 +62,7 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
   });
   afterAll(async () => {
     await host.remove();
-    reaper.dismiss();
+    reaper.cancelCleanup();
   });
 
   it('can be undone after an interruption at any step, even if the undo is interrupted too', async () => {

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   describeWith,
-  freePorts,
+  reserveFreePorts,
   type Reaper,
   requireEtcd,
   startReaper,
@@ -44,7 +44,7 @@ await describeWith(requireEtcd(), 'the revision of a Kubernetes cluster', (tools
 
   beforeAll(async () => {
     reaper = startReaper(folder);
-    const [clientPort, peerPort] = await freePorts(2);
+    const [clientPort, peerPort] = await reserveFreePorts(2);
     const member = { name: 'cp1', clientPort: clientPort!, peerPort: peerPort! };
     const root = path.join(folder, 'host');
     mkdirSync(root);
@@ -61,7 +61,7 @@ await describeWith(requireEtcd(), 'the revision of a Kubernetes cluster', (tools
   });
   afterAll(async () => {
     await host.remove();
-    reaper.dismiss();
+    reaper.cancelCleanup();
   });
 
   it('rises again in a second recovery from the same snapshot', async () => {

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import {
   describeWith,
-  freePorts,
+  reserveFreePorts,
   type Reaper,
   requireEtcd,
   startReaper,
@@ -27,7 +27,7 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
 
   beforeAll(async () => {
     reaper = startReaper(folder);
-    const ports = await freePorts(6);
+    const ports = await reserveFreePorts(6);
     const members = [0, 1, 2].map((at) => ({
       name: `cp${at + 1}`,
       clientPort: ports[2 * at]!,
@@ -60,7 +60,7 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
   });
   afterAll(async () => {
     await Promise.all(hosts.map((host) => host.remove()));
-    reaper.dismiss();
+    reaper.cancelCleanup();
   });
 
   it.each([

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   describeWith,
-  freePorts,
+  reserveFreePorts,
   type Reaper,
   requireEtcd,
   run,
@@ -57,7 +57,7 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
 
   beforeAll(async () => {
     reaper = startReaper(folder);
-    const ports = await freePorts(6);
+    const ports = await reserveFreePorts(6);
     const members = [1, 2, 3].map((n) => ({
       name: `node-${n}`,
       clientPort: ports[2 * n - 2]!,
@@ -103,7 +103,7 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
   });
   afterAll(async () => {
     await Promise.all(hosts.map((host) => host.remove()));
-    reaper.dismiss();
+    reaper.cancelCleanup();
   });
 
   it('shows both sources and every step, and changes nothing without confirmation', async () => {

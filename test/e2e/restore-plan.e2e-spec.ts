@@ -4,7 +4,7 @@ import { ApiProblem, bodyOf } from '@etcd-kloset/client';
 import { NAMESPACE, planRunWithApi } from '@etcd-kloset/controller/testing';
 import {
   describeWith,
-  freePorts,
+  reserveFreePorts,
   type Reaper,
   requireEtcd,
   requireRedis,
@@ -72,7 +72,7 @@ await describeWith(
 
     beforeAll(async () => {
       reaper = startReaper(folder);
-      const [clientPort, peerPort] = await freePorts(2);
+      const [clientPort, peerPort] = await reserveFreePorts(2);
       const member = { name: 'alone', clientPort: clientPort!, peerPort: peerPort! };
       const root = path.join(folder, 'host');
       mkdirSync(root);
@@ -92,7 +92,7 @@ await describeWith(
     afterAll(async () => {
       await system.stop();
       await host.remove();
-      reaper.dismiss();
+      reaper.cancelCleanup();
     });
 
     async function planWithCommand(

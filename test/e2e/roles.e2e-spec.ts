@@ -27,7 +27,7 @@ await describeWith(requireEtcd('3.5'), 'key roles', () => {
   beforeAll(async () => {
     store = file('store');
     cluster = await EtcdCluster.start();
-    const client = await cluster.client();
+    const client = await cluster.createClient();
     for (let i = 0; i < 40; i++) await client.put(`/registry/secrets/default/s${i}`, `secret ${i}`);
     await runCommand(['init', store, '--generate-identity', file('identity')]);
     await runCommand(['keys', 'writer', ...owner(), '--output', file('writer')]);

@@ -230,7 +230,7 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
       const tools = await requireEtcd();
       const cluster = await EtcdCluster.start();
       try {
-        const client = await cluster.client();
+        const client = await cluster.createClient();
         // Write enough rows for a B+ tree with two levels of branch pages.
         for (let i = 0; i < 500; i += 20)
           await client.txn(

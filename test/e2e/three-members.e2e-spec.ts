@@ -50,7 +50,7 @@ await describeWith(requireEtcd('3.5'), 'a cluster of three members and a learner
   beforeAll(async () => {
     at = await makeTestStore();
     cluster = await EtcdCluster.start({ members: 3, learners: 1, tls: 'mutual', auth: true });
-    client = await cluster.client();
+    client = await cluster.createClient();
     // 24 MB.
     const value = 'v'.repeat(20_000);
     for (let i = 0; i < 1200; i += 60)
@@ -66,9 +66,9 @@ await describeWith(requireEtcd('3.5'), 'a cluster of three members and a learner
     let summary: SnapshotSummary;
     // Repeat if the leader changed, which can happen on a busy machine.
     do {
-      leader = await cluster.leader();
+      leader = await cluster.waitForLeaderIndex();
       summary = await backup();
-    } while ((await cluster.leader()) !== leader);
+    } while ((await cluster.waitForLeaderIndex()) !== leader);
     expect(summary.proof).toBe('proven');
     expect(answers(summary)).toEqual(['member-1 true', 'member-2 true', 'member-3 true']);
     expect(summary.etcd.member).not.toBe(cluster.members[leader!]!.name);
@@ -156,7 +156,7 @@ await describeWith(requireEtcd('3.5'), 'a cluster of three members and a learner
   });
 
   async function aFollower() {
-    const leader = await cluster.leader();
+    const leader = await cluster.waitForLeaderIndex();
     return cluster.members[leader === 0 ? 1 : 0]!;
   }
 });

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import { type AddressInfo } from 'node:net';
-import { freePorts } from '@etcd-kloset/testing';
+import { reserveFreePorts } from '@etcd-kloset/testing';
 import { inRepository } from './support/repository.ts';
 
 /** Runs the health check as a container engine would. */
@@ -38,7 +38,7 @@ describe('the container health check', () => {
   });
 
   it('fails when nothing listens on the port', async () => {
-    const [unusedPort] = await freePorts(1);
+    const [unusedPort] = await reserveFreePorts(1);
     expect(await check(unusedPort!)).toEqual({
       code: 1,
       said: expect.stringContaining(`no answer on port ${unusedPort}`) as string,

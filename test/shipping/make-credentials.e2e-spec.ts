@@ -1,7 +1,7 @@
 import { createPublicKey } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { describeWith, freePorts, requireVersitygw, run, ServerProcess } from '@etcd-kloset/testing';
+import { describeWith, reserveFreePorts, requireVersitygw, run, ServerProcess } from '@etcd-kloset/testing';
 import { parse } from 'yaml';
 import { inRepository, text } from './support/repository.ts';
 
@@ -32,7 +32,7 @@ await describeWith(requireVersitygw(), 'make-credentials.mjs', (versitygw) => {
       .replaceAll('/etc/etcd-kloset/stores', at('stores'))
       .replaceAll('/data', at('data'))
       .replace('versitygw', versitygw);
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const address = `127.0.0.1:${port!}`;
     await server.launch(
       '/usr/bin/env',

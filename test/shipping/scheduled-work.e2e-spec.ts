@@ -7,7 +7,7 @@ import { type ConfigurationInput, type ServiceName } from '@etcd-kloset/platform
 import {
   describeWith,
   EtcdCluster,
-  freePorts,
+  reserveFreePorts,
   provideTool,
   RedisServer,
   requireEtcd,
@@ -73,7 +73,7 @@ await describeWith(tools, 'services that see only the files of their own contain
   const services: ServiceProcess[] = [];
   beforeAll(async () => {
     etcd = await EtcdCluster.start();
-    await (await etcd.client()).put('/a', 'b');
+    await (await etcd.createClient()).put('/a', 'b');
   });
   beforeEach(async () => {
     server = await RedisServer.start(program);
@@ -91,7 +91,7 @@ await describeWith(tools, 'services that see only the files of their own contain
       const volumes = await createVolumes(path.join(folder, name, 'volumes'), server.url);
       const secret = (volume: string, file: string): string =>
         readFileSync(path.join(volumes[volume]!, file), 'utf8').trim();
-      const [port] = await freePorts(1);
+      const [port] = await reserveFreePorts(1);
       const api = { apiUrl: `http://127.0.0.1:${port!}`, apiKey: secret('owner', 'api-key.txt') };
       const shipped = parse(configuration) as Required<ConfigurationInput>;
       const main = shipped.stores['main']!;

@@ -55,10 +55,10 @@ export function startFollower(world: World, number: number, intervalSeconds: num
     const ring = primary.keys.writer;
     return followCluster({
       connection: CONNECTION,
-      inStore: (work) => work(primary.cluster(ring)),
-      backUp: () => backUp(world, { ring, signal }),
+      withStoredCluster: (work) => work(primary.cluster(ring)),
+      takeFullSnapshot: () => backUp(world, { ring, signal }),
       extraBases: {
-        take: (stopSignal) =>
+        takeSnapshot: (stopSignal) =>
           backUp(world, {
             ring,
             signal: stopSignal,

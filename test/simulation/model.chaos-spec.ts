@@ -31,7 +31,7 @@ class RealEtcd {
   }
 
   async apply(operation: Operation): Promise<void> {
-    const client = await this.cluster.client();
+    const client = await this.cluster.createClient();
     switch (operation.type) {
       case 'transaction':
         await client.txn(
@@ -162,7 +162,7 @@ await describeWith(requireEtcd('3.5'), 'the model of etcd', () => {
           expect({
             operation,
             revision: Number(await client.linearizableRevision()),
-            oldest: await client.oldestRevision(1, revision),
+            oldest: await client.findOldestReadableRevision(1, revision),
             hashes: await Promise.all(hashed.map((each) => readHash(client, each))),
             watch: await readWatch(client, first, revision),
             rows: (await real.readRows()).map(toHex),

@@ -40,7 +40,7 @@ export const RELEASED_NAMES: Readonly<Record<string, readonly string[]>> = {
   // An operation, an option and a queue.
   listMoments: ['apps/api/src/contract/'],
   keeperKeyFile: ['apps/cli/src/store/'],
-  keeping: ['apps/api/src/queues/', 'libs/jobs/'],
+  keeping: ['libs/jobs/'],
   // Fields that stores, key files, Secrets or Redis hold.
   keeperKey: ['apps/installer/', 'libs/kloset/src/keys/'],
   keeperPublicKey: ['libs/kloset/src/key-management/', 'libs/kloset/src/keys/'],

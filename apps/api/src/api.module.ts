@@ -1,4 +1,4 @@
-import { type Boot, bootModule } from '@etcd-kloset/platform';
+import { type Boot, createBootModule } from '@etcd-kloset/platform';
 import { type DynamicModule, Module } from '@nestjs/common';
 import { AuthModule } from './auth/auth.module.ts';
 import { BackupsModule } from './backups/backups.module.ts';
@@ -53,5 +53,5 @@ import { TicketsModule } from './tickets/tickets.module.ts';
 class ApiModule {}
 
 export function createApiModule(boot: Boot): DynamicModule {
-  return { module: ApiModule, imports: [bootModule(boot)] };
+  return { module: ApiModule, imports: [createBootModule(boot)] };
 }

@@ -19,7 +19,7 @@ import { RateLimitService } from './auth/rate-limit.service.ts';
 import { applyConnectionLimits } from './http/connection-limits.ts';
 import { FILE_NAMES } from './http/secret-paths-token.ts';
 import {
-  observeRequests,
+  createRequestLogMiddleware,
   rejectMalformedRequest,
   createSecurityHeadersMiddleware,
 } from './http/middleware.ts';
@@ -28,7 +28,7 @@ import { sendProblem } from './http/problem.filter.ts';
 import { createConsoleRouter } from './pages/console.ts';
 import { createSwaggerRouter } from './pages/swagger-ui.ts';
 import { createBullBoardRouter } from './pages/bull-board.ts';
-import { reportWaitForRedis } from './problems/problem-monitor.ts';
+import { startRedisOutageMonitor } from './problems/problem-monitor.ts';
 import { Queues } from './queues/queues.ts';
 import { RedisMonitor } from './redis/redis-monitor.ts';
 
@@ -64,7 +64,7 @@ export async function startApi(module: DynamicModule, boot: Boot): Promise<INest
   return app;
 }
 
-startApi.whileWaitingForRedis = reportWaitForRedis;
+startApi.whileWaitingForRedis = startRedisOutageMonitor;
 
 async function startListening(app: NestExpressApplication, { config }: Boot): Promise<void> {
   const { host, port } = config.api.listen;
@@ -102,7 +102,7 @@ async function createApplication(module: DynamicModule, boot: Boot): Promise<Nes
   const fileNames = app.get<FileNames>(FILE_NAMES);
   const expressApp = app.getHttpAdapter().getInstance();
   expressApp.use(
-    observeRequests(boot),
+    createRequestLogMiddleware(boot),
     createTracingMiddleware(boot.telemetry.tracer, (request) => getRequestContext(request).route?.path),
     createSecurityHeadersMiddleware(),
     rejectMalformedRequest,

@@ -319,7 +319,7 @@ await describeWith(requireRedis(), 'clusters over the API', (program) => {
     await client.config('SET', 'maxmemory', '1');
     try {
       const { checks } = await until(
-        () => api.boot.health.ready(),
+        () => api.boot.health.checkReadiness(),
         ({ status }) => status !== 'ok',
       );
       expect(checks['redis']).toMatchObject({ code: 'redis.full' });
@@ -348,7 +348,7 @@ await describeWith(requireRedis(), 'clusters over the API', (program) => {
     });
     await api.boot.redis.client.flushall();
     const again = await start();
-    await again.boot.registry.rebuild();
+    await again.boot.registry.rebuildCache();
     const { body } = await call(again, 'readCluster', 200, { params: { cluster: 'lasting' } });
     expect(body).toMatchObject({ objectiveSeconds: 77, schedule });
     const { client, prefix } = again.boot.redis;

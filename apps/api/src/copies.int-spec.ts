@@ -132,7 +132,7 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
     await recordForgottenSnapshots(
       other.boot.redis,
       'third',
-      (await other.boot.stores.keyOf('main')).clusterIdOf('old'),
+      (await other.boot.stores.loadKeyRingForReading('main')).getClusterId('old'),
       [ids[3]!],
     );
     const { body } = await until(

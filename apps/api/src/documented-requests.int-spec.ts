@@ -45,7 +45,7 @@ await describeWith(tools, 'requests generated from the OpenAPI document', ([prog
       EtcdCluster.start(),
       makeTestStore(),
     ]);
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     await client.put(KEY, '{"kind":"ConfigMap","apiVersion":"v1"}');
     const snapshot = await store.backUp('prod-1', etcd.endpoints);
     signing = makeDefinitionFiles();

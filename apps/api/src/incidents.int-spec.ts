@@ -34,7 +34,7 @@ await describeWith(tools, 'the incident routes', ([program]) => {
     (await search(...request)).items.map(({ key }) => key);
 
   const system = useBackedUpEtcd(program, async ({ etcd, store }) => {
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     for (const key of [...DELETED, RECREATED, POD]) base = Number(await client.put(key, configMap('red')));
     snapshot = await store.backUp('prod', etcd.endpoints);
     beforeDeletion = Number(await client.put(PRICES, configMap('blue')));
@@ -150,7 +150,7 @@ await describeWith(tools, 'the incident routes', ([program]) => {
   });
 
   it('show a gap where etcd compacted writes that the change log lacks', async () => {
-    const client = await system.etcd.client();
+    const client = await system.etcd.createClient();
     await client.put('unseen', '1');
     await client.compact(await client.put('unseen', '2'), true);
     await system.store.backUp('prod', system.etcd.endpoints);

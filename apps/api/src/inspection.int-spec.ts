@@ -55,7 +55,7 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
       EtcdCluster.start({ fsync: false }),
       makeTestStore(),
     ]);
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     await client.put(DB, object('Secret', 'db', { data: { password: PASSWORD } }));
     first = Number(await client.put(WEB, object('ConfigMap', 'web', { data: { colour: 'red' } })));
     await client.put(WEB, object('ConfigMap', 'web', { data: { colour: 'blue' } }));
@@ -237,7 +237,7 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
   });
 
   it('include later revisions from the change log', async () => {
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     const revision = Number(await client.put(WEB, object('ConfigMap', 'web', { data: { colour: 'green' } })));
     await client.put('passing', 'by');
     await client.delete('passing');

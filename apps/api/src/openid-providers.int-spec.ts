@@ -1,7 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type ConfigurationInput } from '@etcd-kloset/platform';
-import { describeWith, freePorts, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
+import {
+  describeWith,
+  reserveFreePorts,
+  RedisServer,
+  requireRedis,
+  temporaryFolder,
+} from '@etcd-kloset/testing';
 import { decodeJwt } from 'jose';
 import { Browser } from './spec-support/browser.ts';
 import { CLIENT, IdentityProvider, type ProviderProfile } from './spec-support/identity-provider.ts';
@@ -37,7 +43,7 @@ await describeWith(requireRedis(), 'signing in with a simulated OpenID Connect p
     browser = new Browser(),
   ): Promise<unknown> {
     provider.profile = { authentication: 'post', claims: {}, ...profile };
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const groups = ['ops', 'example.net', ADA.email].map((group) => ({ group, role: 'admin' as const }));
     api = await startTestApi({
       redisUrl: redis.url,

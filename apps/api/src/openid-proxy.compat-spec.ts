@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import {
   describeWith,
-  freePorts,
+  reserveFreePorts,
   RedisServer,
   requireRedis,
   requireTinyproxy,
@@ -38,7 +38,7 @@ await describeWith(
 
     it('a user signs in with OpenID Connect', async () => {
       const direct = provider.issuer;
-      const issuer = (provider.publicUrl = await proxy.publish(direct, 'https'));
+      const issuer = (provider.publicUrl = await proxy.exposeLocalServer(direct, 'https'));
       provider.profile = {
         authentication: 'post',
         claims: { preferred_username: 'ada' },
@@ -46,7 +46,7 @@ await describeWith(
       };
       const clientSecretFile = path.join(folder, 'secret');
       writeFileSync(clientSecretFile, CLIENT.secret);
-      const port = (await freePorts(1))[0]!;
+      const port = (await reserveFreePorts(1))[0]!;
       const openid = {
         issuer,
         clientId: CLIENT.id,

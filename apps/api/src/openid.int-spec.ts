@@ -8,7 +8,7 @@ import { type ConfigurationInput } from '@etcd-kloset/platform';
 import {
   describeWith,
   EtcdCluster,
-  freePorts,
+  reserveFreePorts,
   RedisServer,
   requireEtcd,
   requireRedis,
@@ -66,7 +66,7 @@ await describeWith(tools, 'a browser that signs in with OpenID Connect', ([progr
     ]);
     await etcd.etcdctl(['put', '/registry/a', 'text']);
     await store.backUp('prod', etcd.endpoints);
-    const [providerPort, proxyPort] = (await freePorts(2)) as [number, number];
+    const [providerPort, proxyPort] = (await reserveFreePorts(2)) as [number, number];
     issuer = `http://127.0.0.1:${providerPort}`;
     publicUrl = `http://127.0.0.1:${proxyPort}/kloset`;
     provider = startProvider(providerPort);
@@ -254,7 +254,7 @@ await describeWith(tools, 'a browser that signs in with OpenID Connect', ([progr
   it('gets an error while the provider is unavailable, and can still use an API key', async () => {
     const { browser } = await signIn('ben');
     const before = api;
-    const [unusedPort] = await freePorts(1);
+    const [unusedPort] = await reserveFreePorts(1);
     api = await start({ issuer: `http://127.0.0.1:${unusedPort}` });
     expect(await json(browser, '/v1/session/openid')).toMatchObject({
       code: 'openid.unreachable',

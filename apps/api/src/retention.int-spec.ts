@@ -49,7 +49,7 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
     });
     const { ring } = await api.boot.stores.open('main', 'read');
     const inStore = (id: string): string =>
-      path.join(store.url, snapshotRecordName(ring.clusterIdOf('prod'), id));
+      path.join(store.url, snapshotRecordName(ring.getClusterId('prod'), id));
     for (const [at, id] of ids.entries()) await utimes(inStore(id), times[at]!, times[at]!);
     await untilScanned(api, 'main');
   });
@@ -171,7 +171,7 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
       recoveryMs: 1500,
     };
     const { ring } = await api.boot.stores.open('main', 'read');
-    await recordDrill(api.boot.redis, 'main', ring.clusterIdOf('prod'), run);
+    await recordDrill(api.boot.redis, 'main', ring.getClusterId('prod'), run);
     const { body } = await until(
       () => call(api, 'readCluster', 200, { params: CLUSTER }),
       ({ body: { status } }) => status.drill !== undefined,

@@ -214,7 +214,7 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
   it('are not downloaded as the latest where the name may stand for two clusters', async () => {
     const other = await EtcdCluster.start();
     try {
-      await (await other.client()).put('another', 'cluster');
+      await (await other.createClient()).put('another', 'cluster');
       const id = await store.backUp('twice', etcd.endpoints);
       const second = await store.backUp('twice', other.endpoints);
       await call(api, 'readSnapshot', 200, { params: { snapshot: second }, query: { cluster: 'twice' } });
@@ -245,7 +245,7 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
     /** Larger than the socket buffers. It has its own etcd, so that the other snapshots stay small. */
     beforeAll(async () => {
       const large = await EtcdCluster.start();
-      const client = await large.client();
+      const client = await large.createClient();
       for (let count = 0; count < 14; count++) await client.put(`big/${count}`, randomBytes(1_000_000));
       id = await store.backUp('big', large.endpoints);
       await large.stop();
@@ -294,7 +294,7 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
   });
 
   it('report their key counts by prefix, in pages', async () => {
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     await client.put('/registry/services/a', 'x');
     await client.put('plain', 'x');
     // The largest prefix, whose key is deleted again.

@@ -39,7 +39,7 @@ await describeWith(tools, 'snapshots in cold storage', ([redisProgram, , motoPro
     Object.assign(process.env, moto.credentials);
     await moto.makeBucket('cold');
     store = await makeTestStore(`${moto.url('cold', 'etcd')}&chunk-class=GLACIER`);
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     await client.put('secret', randomBytes(1000));
     id = await store.backUp('prod', etcd.endpoints);
     counted = await HttpFaults.start(moto.endpoint);
@@ -118,7 +118,7 @@ await describeWith(tools, 'snapshots in cold storage', ([redisProgram, , motoPro
   /** Adds a job without a MAC, as any Redis client or the first release could. */
   const addUnsigned = async (more: Partial<ThawJob> = {}): Promise<void> => {
     const { stores, redis: handle } = api.boot;
-    const folder = (await stores.open('main', 'read')).ring.clusterIdOf('prod');
+    const folder = (await stores.open('main', 'read')).ring.getClusterId('prod');
     const thaws = openQueue(handle, THAWS_QUEUE);
     const wish = { tier: 'expedited', days: 365, requestedAt: new Date().toISOString() } as const;
     await addThaw(thaws, {
@@ -148,7 +148,7 @@ await describeWith(tools, 'snapshots in cold storage', ([redisProgram, , motoPro
   it('are retrieved by a job that emits an event when it is done', async () => {
     await call(api, 'thawSnapshot', 403, { ...snapshot(), key: 'viewer', body: { tier: 'bulk' } });
     await call(api, 'thawSnapshot', 422, { ...snapshot(), body: { tier: 'soon' } });
-    await moto.thawAfter(1);
+    await moto.setPollsUntilThawed(1);
     const request = { ...snapshot(), key: 'operator', body: { tier: 'expedited', days: 2 } } as const;
     // The job must not finish before the second request.
     const thaws = openQueue(api.boot.redis, THAWS_QUEUE);
@@ -205,9 +205,9 @@ await describeWith(tools, 'snapshots in cold storage', ([redisProgram, , motoPro
     }
     expect(chunks).toHaveLength(2);
     // The other chunk is still being retrieved during the job's first two polls.
-    await moto.thawAfter(4);
+    await moto.setPollsUntilThawed(4);
     await storage.cold!.thaw(chunks[0]!, { tier: 'bulk', days: 1 });
-    while ((await storage.cold!.warmth(chunks[0]!))?.state !== 'thawed');
+    while ((await storage.cold!.getRetrievalState(chunks[0]!))?.state !== 'thawed');
     await storage.close();
 
     let asked = 0;
@@ -227,7 +227,7 @@ await describeWith(tools, 'snapshots in cold storage', ([redisProgram, , motoPro
   });
 
   it('are upgraded to a faster tier that is requested during the request for a slower one', async () => {
-    await (await etcd.client()).put('more', randomBytes(1000));
+    await (await etcd.createClient()).put('more', randomBytes(1000));
     const params = { snapshot: await deepStore.backUp('old', etcd.endpoints) };
     const ask = (tier: 'standard' | 'bulk') =>
       call(api, 'thawSnapshot', 202, { params, key: 'operator', body: { tier, days: 1 } });

@@ -28,7 +28,7 @@ import { call, until } from './spec-support/call.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';
 import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
 import { markWebhooksAsConfigured, removeUnregisteredQueues } from './webhooks/queue-upkeep.ts';
-import { openWebhookWorkers } from './webhooks/webhook-workers.ts';
+import { startWebhookWorkers } from './webhooks/webhook-workers.ts';
 
 interface Received {
   readonly path: string;
@@ -301,11 +301,11 @@ await describeWith(requireRedis(), 'webhooks', (program) => {
     const webhook = { ...boot.config.webhooks.find(({ name }) => name === 'reds')!, name: 'seldom' };
     const seldom: Boot = { ...boot, health, config: { ...boot.config, webhooks: [webhook] } };
     const queues = openWebhookQueues(seldom.config, boot.redis, {});
-    const workers = openWebhookWorkers(seldom, boot.redis, queues, 0);
-    const isOpen = async () => 'worker of webhooks.seldom' in (await health.live()).checks;
+    const workers = startWebhookWorkers(seldom, boot.redis, queues, 0);
+    const isOpen = async () => 'worker of webhooks.seldom' in (await health.checkLiveness()).checks;
     for (const store of ['first', 'second']) {
       const event = makeEvent('store.reachable', { store });
-      await queueWebhook(queues.of('seldom'), 'seldom', event);
+      await queueWebhook(queues.getOrOpen('seldom'), 'seldom', event);
       await until(
         () => of('/reds'),
         (all) => all.some(({ body }) => body.includes(event.id)),
@@ -320,7 +320,7 @@ await describeWith(requireRedis(), 'webhooks', (program) => {
     const { redis: handle, config } = api.boot;
     const queues = openWebhookQueues(config, handle, {});
     const names = (): Promise<string[]> => handle.client.keys(`${handle.prefix}:webhooks.former*`);
-    await queueWebhook(queues.of('former'), 'former', makeEvent('store.reachable', { store: 'main' }));
+    await queueWebhook(queues.getOrOpen('former'), 'former', makeEvent('store.reachable', { store: 'main' }));
     await markWebhooksAsConfigured(handle, ['former'], Date.now() - 23 * 3_600_000);
     expect(await removeUnregisteredQueues(handle, queues)).toEqual([]);
     expect(await names()).not.toEqual([]);

@@ -1,4 +1,4 @@
-import { type Boot, bootModule } from '@etcd-kloset/platform';
+import { type Boot, createBootModule } from '@etcd-kloset/platform';
 import { type DynamicModule, Module } from '@nestjs/common';
 import { EncryptionProcessor } from './encryption.processor.ts';
 
@@ -7,5 +7,5 @@ import { EncryptionProcessor } from './encryption.processor.ts';
 class ChunkWorkerModule {}
 
 export function createChunkWorkerModule(boot: Boot): DynamicModule {
-  return { module: ChunkWorkerModule, imports: [bootModule(boot)] };
+  return { module: ChunkWorkerModule, imports: [createBootModule(boot)] };
 }

@@ -37,7 +37,7 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
     const { owner } = bench.parts;
     const place = { store: owner.store, cluster: job.cluster };
     const opened = openChunk(bytes, (epoch) => owner.dataPrivateKey(epoch), place, 'the chunk');
-    const [block] = [...decodeBlocksPayload(opened.index(), opened.values())];
+    const [block] = [...decodeBlocksPayload(opened.decryptIndex(), opened.decryptValues())];
     expect(Buffer.from(block!.bytes).equals(bench.content)).toBe(true);
   });
 
@@ -88,7 +88,7 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
 
   it('fails with a retryable error if it was staged for another position', async () => {
     const job = await bench.stagePlainChunk();
-    const moved = { ...job, cluster: bench.parts.owner.clusterIdOf('other') };
+    const moved = { ...job, cluster: bench.parts.owner.getClusterId('other') };
     await expect(encrypt(moved)).rejects.toMatchObject({ code: 'staging.does-not-open', retryable: true });
   });
 
@@ -112,7 +112,7 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
 
   it('is retried while the store key is unavailable, however long it has waited', async () => {
     const missing = new StorageError('storage.missing', 'The store is away.');
-    const stores = { ...bench.context.stores, keyOf: () => Promise.reject(missing) };
+    const stores = { ...bench.context.stores, loadKeyRingForReading: () => Promise.reject(missing) };
     const job = { data: await bench.stagePlainChunk(), timestamp: 0 };
     await expect(
       encryptChunkAndQueuePut({ ...bench.context, stores }, job, new AbortController().signal),
@@ -120,9 +120,9 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
   });
 
   it('is encrypted by new threads after one has died', async () => {
-    const before = bench.threads.get();
+    const before = bench.threads.getOrRecreatePool();
     await before.close();
     expect(await encrypt(await bench.stagePlainChunk())).toEqual({ outcome: 'sealed' });
-    expect(bench.threads.get()).not.toBe(before);
+    expect(bench.threads.getOrRecreatePool()).not.toBe(before);
   });
 });

@@ -27,7 +27,7 @@ import { type Job } from 'bullmq';
 /** The threads that all jobs of this process share. */
 export interface SharedThreads {
   /** Returns the thread pool, and replaces it first if one of its threads has died. */
-  get(): WorkerThreads;
+  getOrRecreatePool(): WorkerThreads;
   close(): Promise<void>;
 }
 
@@ -93,7 +93,7 @@ async function encryptStagedChunk(
   const ring = await openKeyRing(context, job.data);
   const packedChunk = await staging.getPlain(chunk);
   if (packedChunk === undefined) return 'lost';
-  const { digest, bytes } = await threads.get().encryptPackedChunk({
+  const { digest, bytes } = await threads.getOrRecreatePool().encryptPackedChunk({
     bytes: packedChunk,
     key: deriveStagingKey(ring, cluster, epoch),
     aad: buildStagingAad({ ...chunk, kind: 'chunk' }),
@@ -117,7 +117,7 @@ async function encryptStagedChunk(
 /** With a writer key this needs no request to the store, which may be unavailable. */
 async function openKeyRing({ stores }: EncryptionContext, { store }: SealJob): Promise<KeyRing> {
   try {
-    return await stores.keyOf(store);
+    return await stores.loadKeyRingForReading(store);
   } catch (error) {
     // No outage deadline applies, because the queue allows only a few attempts.
     throw makeOutageRetryableUntil(error, Infinity);
@@ -132,7 +132,7 @@ async function queuePutJob(
 ): Promise<void> {
   const parent = { id: chunk.backup, queue: qualifiedQueue(redis, backupsQueue(store)) };
   const data = { version: 1 as const, chunk, store, cluster, digest, size };
-  await addChild(parent, queues.of(store), data, {
+  await addChild(parent, queues.getQueue(store), data, {
     jobId: `${chunk.attempt}-${chunk.sequence}`,
     attempts: attemptsWithin(storeOutageMs, QUEUE_POLICIES.puts.backOff),
   });
@@ -148,7 +148,7 @@ async function abandonAttempt({ staging }: EncryptionContext, { chunk }: SealJob
 export function createSharedThreadPool(maxThreads: number): SharedThreads {
   let threads = new WorkerThreads(maxThreads, 1);
   return {
-    get: () => {
+    getOrRecreatePool: () => {
       if (threads.failure !== undefined) {
         void threads.close();
         threads = new WorkerThreads(maxThreads, 1);

@@ -39,7 +39,7 @@ export class EncryptionProcessor extends QueueProcessor {
     return encryptChunkAndQueuePut(this.#context, job, signal);
   }
 
-  protected start(): Worker[] {
+  protected startWorkers(): Worker[] {
     // One more job than threads, so that the next chunk is fetched from Redis while all threads are busy.
     const concurrency = this.boot.config.workers.chunk.concurrency + 1;
     return [

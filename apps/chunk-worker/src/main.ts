@@ -1,4 +1,4 @@
-import { runWorkers } from '@etcd-kloset/platform';
+import { runWorkerService } from '@etcd-kloset/platform';
 import { createChunkWorkerModule } from './index.ts';
 
-await runWorkers('chunk-worker', createChunkWorkerModule);
+await runWorkerService('chunk-worker', createChunkWorkerModule);

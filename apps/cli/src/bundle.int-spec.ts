@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { cacheFolder, describeWith, needs, requireEtcd, run } from '@etcd-kloset/testing';
 import { runProcess } from './testing/program.ts';
-import { saveSnapshotFiles } from './testing/snapshot-files.ts';
+import { copySnapshotFixtures } from './testing/snapshot-files.ts';
 import { version } from './version.ts';
 
 const root = path.resolve(import.meta.dirname, '../../..');
@@ -56,7 +56,7 @@ await describeWith(requireEtcd(), 'the release archive and the Debian package', 
     await run('tar', ['-C', place, '-xzf', path.join(archives, `${name}.tar.gz`)]);
     launcher = path.join(folder, 'kloset');
     symlinkSync(path.join(place, name, 'etcd-kloset'), launcher);
-    original = (await saveSnapshotFiles(folder)).tiny;
+    original = (await copySnapshotFixtures(folder)).tiny;
   }, 600_000);
 
   afterAll(() => {

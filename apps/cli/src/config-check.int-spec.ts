@@ -1,7 +1,7 @@
 import {
   describeWith,
   EtcdCluster,
-  freePorts,
+  reserveFreePorts,
   makeCertificates,
   READER,
   RedisServer,
@@ -226,7 +226,7 @@ webhooks:
     const certificates = await makeCertificates(folder);
     const { ca, server } = certificates;
     const { cert, key } = await certificates.client('kloset');
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const args = ['--tls-port', String(port), '--tls-cert-file', server.cert, '--tls-key-file', server.key];
     const secured = await RedisServer.start(program, { args: [...args, '--tls-ca-cert-file', ca] });
     const tls = `{ caFile: ${ca}, certFile: ${cert}, keyFile: ${key} }`;

@@ -16,13 +16,13 @@ await describeWith(
     beforeAll(async () => {
       folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-releases-'));
       program = await buildProgram();
-      await program.json(['init', at('store'), '--generate-identity', at('me.key')]);
+      await program.runAndParseJson(['init', at('store'), '--generate-identity', at('me.key')]);
       owner = ['--store', at('store'), '--identity-file', at('me.key')];
       for (const version of ['3.6', '3.7'] as const) {
         const cluster = await EtcdCluster.start({ version });
         try {
           await cluster.etcdctl(['put', '/registry/pods/default/web', 'x']);
-          await program.json([
+          await program.runAndParseJson([
             'backup',
             ...owner,
             '--cluster',
@@ -37,7 +37,7 @@ await describeWith(
     });
 
     afterAll(() => {
-      program.remove();
+      program.removeTemporaryBuild();
       rmSync(folder, { recursive: true, force: true });
     });
 
@@ -78,7 +78,7 @@ await describeWith(
       });
       expect(readdirSync(folder)).not.toContain('refused');
       await expect(
-        program.json(restore('done', etcd34.etcdctl, '--bump-revision', '0')),
+        program.runAndParseJson(restore('done', etcd34.etcdctl, '--bump-revision', '0')),
       ).resolves.toMatchObject({ etcdutl: { program: 'etcdctl', version: etcd34.version }, bumpRevision: 0 });
       expect(readdirSync(at('done'))).toEqual(['member']);
     });

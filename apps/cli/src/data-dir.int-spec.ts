@@ -22,7 +22,7 @@ import {
 } from '@etcd-kloset/testing';
 import { type SnapshotDocument } from './output/snapshot-json.ts';
 import { buildProgram, runProcess, type Program } from './testing/program.ts';
-import { saveSnapshotFiles } from './testing/snapshot-files.ts';
+import { copySnapshotFixtures } from './testing/snapshot-files.ts';
 
 interface Restored {
   readonly bumpRevision: number;
@@ -38,18 +38,24 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
 
   beforeAll(async () => {
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-data-dir-'));
-    const [built, files] = await Promise.all([buildProgram(), saveSnapshotFiles(folder)]);
+    const [built, files] = await Promise.all([buildProgram(), copySnapshotFixtures(folder)]);
     program = built;
-    await program.json(['init', at('store'), '--generate-identity', at('me.key')]);
+    await program.runAndParseJson(['init', at('store'), '--generate-identity', at('me.key')]);
     owner = ['--store', at('store'), '--identity-file', at('me.key')];
-    await program.json(['import', files.tiny, ...owner, '--cluster', 'plain']);
-    kubernetes = await program.json(['import', files.kubernetes, ...owner, '--cluster', 'kubernetes']);
+    await program.runAndParseJson(['import', files.tiny, ...owner, '--cluster', 'plain']);
+    kubernetes = await program.runAndParseJson([
+      'import',
+      files.kubernetes,
+      ...owner,
+      '--cluster',
+      'kubernetes',
+    ]);
     rmSync(files.tiny);
     rmSync(files.kubernetes);
   });
 
   afterAll(() => {
-    program.remove();
+    program.removeTemporaryBuild();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -64,10 +70,10 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
   it('creates a directory that etcd starts on, with the revision bumped for Kubernetes and the WAL in --wal-dir', async () => {
     const revisions: bigint[] = [];
     for (const isBumped of [true, false]) {
-      const restored = await RestoredEtcd.from(tools, async ({ name, peerUrl, dataDir }) => {
+      const restored = await RestoredEtcd.restoreAndStart(tools, async ({ name, peerUrl, dataDir }) => {
         const usual = path.join(dataDir, 'member', 'wal');
         const log = isBumped ? usual : at('log');
-        const result = await program.json<Restored>([
+        const result = await program.runAndParseJson<Restored>([
           ...[...restore('kubernetes', dataDir), '--wal-dir', log],
           ...['--name', name, '--initial-cluster', `${name}=${peerUrl}`],
           ...(isBumped ? [] : ['--bump-revision', '0']),
@@ -102,7 +108,7 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
 
   it('prints a working command for each other member', async () => {
     const initialCluster = 'm1=http://127.0.0.1:11,m2=http://127.0.0.1:12,m3=http://127.0.0.1:13';
-    const { otherMembers } = await program.json<Restored>([
+    const { otherMembers } = await program.runAndParseJson<Restored>([
       ...restore('plain', at('m1')),
       ...['--name', 'm1', '--initial-cluster', initialCluster, '--initial-cluster-token', 'a b'],
     ]);
@@ -122,7 +128,7 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
     const cluster = await EtcdCluster.start({ flags: ['--quota-backend-bytes=3000000'] });
     const file = at('alarmed.db');
     try {
-      const client = await cluster.client();
+      const client = await cluster.createClient();
       // etcd checks the quota only against committed data, so far more than the quota can be written.
       const fill = async (): Promise<void> => {
         for (let i = 0; i < 1000; i++) await client.put(`app/${i}`, 'x'.repeat(100_000));
@@ -132,7 +138,7 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
     } finally {
       await cluster.stop();
     }
-    await program.json(['import', file, ...owner, '--cluster', 'alarmed']);
+    await program.runAndParseJson(['import', file, ...owner, '--cluster', 'alarmed']);
     rmSync(file);
     const ended = await program.run(restore('alarmed', at('alarmed')));
     expect(ended.code).toBe(0);
@@ -156,7 +162,7 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
     } finally {
       await cluster.stop();
     }
-    await program.json(['import', file, ...owner, '--cluster', 'signed-in']);
+    await program.runAndParseJson(['import', file, ...owner, '--cluster', 'signed-in']);
     rmSync(file);
     const ended = await program.run(restore('signed-in', at('signed-in')));
     expect(ended.code).toBe(0);
@@ -167,7 +173,7 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
   it('uses an empty folder and keeps its mode, but refuses a folder with files', async () => {
     mkdirSync(at('empty'));
     chmodSync(at('empty'), 0o750);
-    await program.json(restore('plain', at('empty')));
+    await program.runAndParseJson(restore('plain', at('empty')));
     expect(statSync(at('empty')).mode & 0o777).toBe(0o750);
     mkdirSync(at('mine'));
     writeFileSync(at('mine/file'), 'x');
@@ -179,7 +185,7 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
   it('writes to the target of a symlink, and keeps the symlink', async () => {
     mkdirSync(at('behind'));
     symlinkSync('behind', at('link'));
-    await program.json(restore('plain', at('link')));
+    await program.runAndParseJson(restore('plain', at('link')));
     expect(readlinkSync(at('link'))).toBe('behind');
     expect(readdirSync(at('behind'))).toEqual(['member']);
   });
@@ -276,7 +282,11 @@ exec "${tools.etcdutl!}" "$@"
       `${path.basename(leftover!)}, which a killed run had left behind`,
     );
     expect(leftovers()).toEqual([partial]);
-    await program.json([...words.slice(0, words.indexOf('--data-dir')), '--output', at('after-kill.db')]);
+    await program.runAndParseJson([
+      ...words.slice(0, words.indexOf('--data-dir')),
+      '--output',
+      at('after-kill.db'),
+    ]);
     expect(readdirSync(folder)).not.toContain(partial);
   });
 });

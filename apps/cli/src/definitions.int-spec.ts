@@ -25,15 +25,15 @@ describe('definitions of clusters', () => {
   beforeAll(async () => {
     program = await buildProgram();
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-definitions-'));
-    await program.json(['init', at('store'), '--generate-identity', at('me.key')]);
-    await program.json([
+    await program.runAndParseJson(['init', at('store'), '--generate-identity', at('me.key')]);
+    await program.runAndParseJson([
       ...['keys', 'writer', '--store', at('store'), '--identity-file', at('me.key')],
       ...['--output', at('writer.key')],
     ]);
-    await program.json(['definitions', 'key', '--output', at('signing.key')]);
+    await program.runAndParseJson(['definitions', 'key', '--output', at('signing.key')]);
   });
   afterAll(() => {
-    program.remove();
+    program.removeTemporaryBuild();
     rmSync(folder, { recursive: true });
   });
 

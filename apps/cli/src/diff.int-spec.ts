@@ -67,7 +67,7 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
 
   async function backUp(): Promise<string> {
     const backup = ['backup', ...owner, '--cluster', 'c', ...live];
-    return (await program.json<SnapshotDocument>(backup)).snapshot;
+    return (await program.runAndParseJson<SnapshotDocument>(backup)).snapshot;
   }
   async function compared(...words: readonly string[]): Promise<Comparison> {
     const { code, stdout, stderr } = await program.run(['diff', ...words, ...owner, ...live, '--json']);
@@ -80,10 +80,10 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
   beforeAll(async () => {
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-diff-'));
     [program, cluster] = await Promise.all([buildProgram(), EtcdCluster.start()]);
-    client = await cluster.client();
+    client = await cluster.createClient();
     live = ['--endpoints', cluster.endpoints[0]!];
     const identity = path.join(folder, 'me.key');
-    await program.json(['init', path.join(folder, 'store'), '--generate-identity', identity]);
+    await program.runAndParseJson(['init', path.join(folder, 'store'), '--generate-identity', identity]);
     owner = ['--store', path.join(folder, 'store'), '--identity-file', identity];
     for (let i = 0; i < 2; i++) {
       await write(client);
@@ -93,7 +93,7 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
   });
   afterAll(async () => {
     await cluster.stop();
-    program.remove();
+    program.removeTemporaryBuild();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -101,7 +101,7 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
     const [before, after] = await Promise.all(
       snapshots.map(async (snapshot) => {
         const file = path.join(folder, `${snapshot}.db`);
-        await program.json(['restore', snapshot, ...owner, '--output', file]);
+        await program.runAndParseJson(['restore', snapshot, ...owner, '--output', file]);
         const restored = await RestoredEtcd.fromFile(tools, file);
         try {
           const words = [
@@ -142,7 +142,7 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
 
   it('exits with 0 if a snapshot, a file, a data directory and the live cluster are equal', async () => {
     const file = path.join(folder, 'same.db');
-    await program.json(['restore', snapshots[1]!, ...owner, '--output', file]);
+    await program.runAndParseJson(['restore', snapshots[1]!, ...owner, '--output', file]);
     const { dataDir } = cluster.members[0]!;
     for (const [a, b] of [
       ['latest', 'live'],
@@ -160,7 +160,7 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
     for await (const block of view.entries()) entries.push(...block);
     await client.put('/text', MEGABYTE);
     await backUp();
-    await expect(view.read(entries, () => undefined)).rejects.toMatchObject({ code: 'look.in-use' });
+    await expect(view.readValues(entries, () => undefined)).rejects.toMatchObject({ code: 'look.in-use' });
     await view.close();
   });
 
@@ -207,7 +207,13 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
   it('`log` lists each version once across all snapshots, with the best known time', async () => {
     const times: string[] = [];
     const backUpTimed = async (): Promise<void> => {
-      const document = await program.json<SnapshotDocument>(['backup', ...owner, '--cluster', 'l', ...live]);
+      const document = await program.runAndParseJson<SnapshotDocument>([
+        'backup',
+        ...owner,
+        '--cluster',
+        'l',
+        ...live,
+      ]);
       times.push(document.time);
     };
     const put = (replicas: number): Promise<bigint> =>
@@ -227,7 +233,7 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
     await backUpTimed();
 
     const words = ['log', 'deploy/web', '-n', 'shop', ...owner, '--cluster', 'l'];
-    const versions = await program.json<Record<string, unknown>[]>(words);
+    const versions = await program.runAndParseJson<Record<string, unknown>[]>(words);
     expect(versions.map((each) => [each['revision'], each['deleted'], each['after'], each['until']])).toEqual(
       [
         [Number(first), false, null, times[0]],
@@ -258,17 +264,17 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
       const ciphertext = Buffer.concat([iv, cipher.update(JSON.stringify(object)), cipher.final()]);
       const head = Buffer.from(`k8s:enc:aescbc:v1:${name}:`);
       await client.put('/registry/secrets/shop/sealed', Buffer.concat([head, ciphertext]));
-      await program.json(['backup', ...owner, '--cluster', 'k', ...live, '--attach', config]);
+      await program.runAndParseJson(['backup', ...owner, '--cluster', 'k', ...live, '--attach', config]);
     }
     const words = ['log', 'secret/sealed', '-n', 'shop', ...owner, '--cluster', 'k'];
-    expect(await program.json(words)).toMatchObject([
+    expect(await program.runAndParseJson(words)).toMatchObject([
       { value: { object: { type: 'of-the-old-key' } } },
       { value: { object: { type: 'of-the-new-key' } } },
     ]);
     // A backup without attachments, as taken by hand right after a mistake.
-    await program.json(['backup', ...owner, '--cluster', 'k', ...live]);
+    await program.runAndParseJson(['backup', ...owner, '--cluster', 'k', ...live]);
     const get = ['get', 'latest', 'secret/sealed', '-n', 'shop', '--manifest', ...owner, '--cluster', 'k'];
-    expect(await program.json(get)).toMatchObject([{ object: { type: 'of-the-new-key' } }]);
+    expect(await program.runAndParseJson(get)).toMatchObject([{ object: { type: 'of-the-new-key' } }]);
   });
 
   it('exits with 2 on a failure, so that a failure never looks like a difference', async () => {

@@ -21,25 +21,25 @@ await describeWith(tools, 'drill', ([etcd, { programs }]) => {
     const [built, cluster] = await Promise.all([buildProgram(), EtcdCluster.start()]);
     program = built;
     try {
-      await program.json(['init', at('store'), '--generate-identity', at('me.key')]);
+      await program.runAndParseJson(['init', at('store'), '--generate-identity', at('me.key')]);
       owner = ['--store', at('store'), '--identity-file', at('me.key')];
       await cluster.etcdctl(['put', 'app/a', '1']);
       for (const name of ['one', 'two']) {
         const [endpoint] = cluster.endpoints as [string];
-        await program.json(['backup', ...owner, '--cluster', name, '--endpoints', endpoint]);
+        await program.runAndParseJson(['backup', ...owner, '--cluster', name, '--endpoints', endpoint]);
       }
       const [endpoint] = cluster.endpoints as [string];
-      await program.json(['init', at('other'), '--generate-identity', at('other.key')]);
+      await program.runAndParseJson(['init', at('other'), '--generate-identity', at('other.key')]);
       other = ['--store', at('other'), '--identity-file', at('other.key')];
-      await program.json(['backup', ...other, '--cluster', 'mixed', '--endpoints', endpoint]);
+      await program.runAndParseJson(['backup', ...other, '--cluster', 'mixed', '--endpoints', endpoint]);
       await cluster.etcdctl(['del', '', '--from-key']);
-      await program.json(['backup', ...other, '--cluster', 'emptied', '--endpoints', endpoint]);
+      await program.runAndParseJson(['backup', ...other, '--cluster', 'emptied', '--endpoints', endpoint]);
     } finally {
       await cluster.stop();
     }
   });
   afterAll(() => {
-    program.remove();
+    program.removeTemporaryBuild();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -54,7 +54,7 @@ await describeWith(tools, 'drill', ([etcd, { programs }]) => {
     const before = await program.run([...status, '--json']);
     expect(before).toMatchObject({ code: 1, stderr: expect.stringMatching(/one: No drill/) as string });
 
-    const { ok, drills } = await program.json<{ ok: boolean; drills: object[] }>(drill());
+    const { ok, drills } = await program.runAndParseJson<{ ok: boolean; drills: object[] }>(drill());
     expect(ok).toBe(true);
     expect(drills).toMatchObject(
       ['one', 'two'].map((cluster) => ({ cluster, passed: true, keys: 1, confirmedBy: 'members' })),
@@ -96,7 +96,7 @@ await describeWith(tools, 'drill', ([etcd, { programs }]) => {
       await cluster.etcdctl(['put', 'app/b', '1']);
       await Promise.all(cluster.members.slice(1).map((member) => member.kill()));
       const words = ['backup', ...other, '--cluster', 'mixed', '--endpoints', cluster.endpoints[0]!];
-      ({ snapshot: id } = await program.json<{ snapshot: string }>(words));
+      ({ snapshot: id } = await program.runAndParseJson<{ snapshot: string }>(words));
     } finally {
       await cluster.stop();
     }

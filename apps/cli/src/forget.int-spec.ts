@@ -21,7 +21,7 @@ const [first, second, newest] = [
 
 let program: Program;
 beforeAll(async () => (program = await buildProgram()));
-afterAll(() => program.remove());
+afterAll(() => program.removeTemporaryBuild());
 
 let folder: string;
 let maintenanceOptions: string[];
@@ -48,7 +48,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 const listed = async (...more: readonly string[]): Promise<string[]> =>
   (
-    await program.json<{ snapshot: string }[]>([
+    await program.runAndParseJson<{ snapshot: string }[]>([
       'snapshots',
       '--cluster',
       'prod',
@@ -66,7 +66,7 @@ describe('retention in a store from an earlier release', () => {
     expect(shown.stdout).toContain('would keep 3 snapshots and forget 2; nothing was changed');
     expect(await listed()).toEqual([first, second, newest]);
 
-    const done = await program.json<Planned>([
+    const done = await program.runAndParseJson<Planned>([
       'forget',
       '--keep-last',
       '1',
@@ -77,10 +77,10 @@ describe('retention in a store from an earlier release', () => {
     expect(done.clusters[0]!.forgotten).toEqual([first, second]);
     expect(await listed()).toEqual([newest]);
     expect(await listed('--forgotten')).toEqual([first, second]);
-    await program.json(['forget', '--undo', second, ...maintenanceOptions]);
+    await program.runAndParseJson(['forget', '--undo', second, ...maintenanceOptions]);
     expect(await listed()).toEqual([second, newest]);
 
-    const pruned = await program.json<{ clusters: { cluster: string; removed: string[] }[] }>([
+    const pruned = await program.runAndParseJson<{ clusters: { cluster: string; removed: string[] }[] }>([
       'prune',
       ...maintenanceOptions,
     ]);
@@ -98,10 +98,10 @@ describe('retention in a store from an earlier release', () => {
   });
 
   it('keeps pinned snapshots and the newest one, even if they are named by id', async () => {
-    await program.json(['pin', first, ...maintenanceOptions]);
+    await program.runAndParseJson(['pin', first, ...maintenanceOptions]);
     const shown = await program.run(['snapshots', ...maintenanceOptions]);
     expect(shown.stdout).toMatch(new RegExp(`${first} .* pinned$`, 'm'));
-    const { clusters } = await program.json<Planned>([
+    const { clusters } = await program.runAndParseJson<Planned>([
       'forget',
       '--keep-last',
       '1',
@@ -117,7 +117,7 @@ describe('retention in a store from an earlier release', () => {
       const refused = await program.run([...words, ...maintenanceOptions]);
       expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining(reason)]);
     }
-    await program.json(['pin', first, '--undo', ...maintenanceOptions]);
+    await program.runAndParseJson(['pin', first, '--undo', ...maintenanceOptions]);
     expect((await program.run(['forget', first, ...maintenanceOptions])).code).toBe(0);
   });
 

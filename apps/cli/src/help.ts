@@ -48,14 +48,19 @@ export function describeEnvironmentVariables(options: Options): string {
   const commandLineOnlyFlags = entries
     .filter(([, { commandLineOnly }]) => commandLineOnly)
     .map(([key]) => toFlagName(key));
-  const rule = 'Options can also be set in the environment: --key-file is ETCD_KLOSET_KEY_FILE.';
+  const variableNamingNote =
+    'Options can also be set in the environment: --key-file is ETCD_KLOSET_KEY_FILE.';
   return commandLineOnlyFlags.length === 0
-    ? rule
-    : `${rule} Command line only: ${commandLineOnlyFlags.join(', ')}.`;
+    ? variableNamingNote
+    : `${variableNamingNote} Command line only: ${commandLineOnlyFlags.join(', ')}.`;
 }
 
 export function formatExamples({ examples }: CommandDefinition, indent: string): string {
-  return examples.map(({ what, line }) => `${indent}# ${what}\n${indent}${PROGRAM} ${line}`).join('\n\n');
+  return examples
+    .map(
+      ({ what: exampleDescription, line }) => `${indent}# ${exampleDescription}\n${indent}${PROGRAM} ${line}`,
+    )
+    .join('\n\n');
 }
 
 /** The text below the list of commands in `etcd-kloset --help`. */

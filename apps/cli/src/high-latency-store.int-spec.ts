@@ -35,17 +35,19 @@ await describeWith(
         SshServer.start(sshd),
         EtcdCluster.start(),
       ]);
-      const client = await cluster.client();
+      const client = await cluster.createClient();
       for (let i = 0; i < 300; i++) await client.put(`app/${i}`, 'x'.repeat(100));
     });
     afterAll(async () => {
-      program.remove();
+      program.removeTemporaryBuild();
       await Promise.all([server.stop(), cluster.stop()]);
       rmSync(folder, { recursive: true, force: true });
     });
 
     const json = <T>(words: readonly string[]): Promise<T> =>
-      program.json<T>(words, { env: { XDG_CACHE_HOME: path.join(folder, 'cache'), HOME: folder } });
+      program.runAndParseJson<T>(words, {
+        env: { XDG_CACHE_HOME: path.join(folder, 'cache'), HOME: folder },
+      });
 
     /** Counts the sequential round trips of the first backup to a new store. */
     async function countRoundTrips(name: string): Promise<number> {
@@ -56,7 +58,7 @@ await describeWith(
       await json(['keys', 'writer', '--store', url, '--identity-file', identity, '--output', writer]);
       const proxy = await TcpProxy.start(server.port);
       try {
-        proxy.slow({ delayMs: DELAY_MS });
+        proxy.setLinkSpeed({ delayMs: DELAY_MS });
         const far = url
           .replace(`:${server.port}/`, `:${proxy.port}/`)
           .replace(/known-hosts=[^&]*/, `fingerprint=${encodeURIComponent(server.fingerprint)}`);

@@ -41,8 +41,8 @@ await describeWith(requireEtcd(), 'a configured host', () => {
       at('host/etc/kubernetes/manifests/etcd.yaml'),
       JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'etcd' }, spec }),
     );
-    await program.json(['init', at('a&b'), '--generate-identity', at('identity.txt')]);
-    await program.json([
+    await program.runAndParseJson(['init', at('a&b'), '--generate-identity', at('identity.txt')]);
+    await program.runAndParseJson([
       'keys',
       'writer',
       ...owner,
@@ -58,16 +58,24 @@ await describeWith(requireEtcd(), 'a configured host', () => {
   });
   afterAll(async () => {
     await cluster.stop();
-    program.remove();
+    program.removeTemporaryBuild();
   });
 
   it('backs up and reports its status without options, with the connection that the preset supplies', async () => {
-    expect(await program.json(['backup'], { env })).toMatchObject({ cluster: 'prod', proof: 'proven' });
-    expect(await program.json(['status'], { env })).toMatchObject({ ok: true, maxAgeSeconds: 7200 });
+    expect(await program.runAndParseJson(['backup'], { env })).toMatchObject({
+      cluster: 'prod',
+      proof: 'proven',
+    });
+    expect(await program.runAndParseJson(['status'], { env })).toMatchObject({
+      ok: true,
+      maxAgeSeconds: 7200,
+    });
   });
 
   it('ignores its configuration in a command that names a store', async () => {
-    expect(await program.json(['status', ...owner], { env })).toMatchObject({ maxAgeSeconds: null });
+    expect(await program.runAndParseJson(['status', ...owner], { env })).toMatchObject({
+      maxAgeSeconds: null,
+    });
     const { stderr } = await program.run(['status'], { env: { ...env, ETCD_KLOSET_STORE: at('a&b') } });
     expect(stderr).toContain('No key was given');
   });

@@ -41,11 +41,11 @@ await describeWith(requireEtcd(), 'importing files of a real etcd', (tools: Etcd
   beforeAll(async () => {
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-import-'));
     [program] = await Promise.all([buildProgram(), makeFiles()]);
-    await program.json(['init', at('store'), '--generate-identity', at('me.key')]);
+    await program.runAndParseJson(['init', at('store'), '--generate-identity', at('me.key')]);
     owner = ['--store', at('store'), '--identity-file', at('me.key')];
   });
   afterAll(() => {
-    program.remove();
+    program.removeTemporaryBuild();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -72,9 +72,9 @@ await describeWith(requireEtcd(), 'importing files of a real etcd', (tools: Etcd
       code: 1,
       stderr: expect.stringContaining('add --skip-hash-check') as string,
     });
-    await program.json([...copy, '--skip-hash-check']);
-    const restored = await RestoredEtcd.from(tools, async ({ name, peerUrl, dataDir }) => {
-      await program.json([
+    await program.runAndParseJson([...copy, '--skip-hash-check']);
+    const restored = await RestoredEtcd.restoreAndStart(tools, async ({ name, peerUrl, dataDir }) => {
+      await program.runAndParseJson([
         ...['restore', 'latest', ...owner, '--cluster', 'copied', '--data-dir', dataDir],
         ...['--name', name, '--initial-cluster', `${name}=${peerUrl}`, '--etcdutl', tools.etcdutl!],
       ]);
@@ -107,18 +107,20 @@ await describeWith(requireEtcd(), 'importing files of a real etcd', (tools: Etcd
   it('treats two Unicode normalization forms of a name as one cluster', async () => {
     const [composed, apart] = ['Größe', 'Gro\u0308ße'].map((name) => [...owner, '--cluster', name]);
     const time = ['--time', '1777600984'];
-    const first = await program.json<ImportedFile>(['import', at('one.db'), ...apart!, ...time]);
-    const second = await program.json<ImportedFile>(['import', at('two.db'), ...composed!]);
+    const first = await program.runAndParseJson<ImportedFile>(['import', at('one.db'), ...apart!, ...time]);
+    const second = await program.runAndParseJson<ImportedFile>(['import', at('two.db'), ...composed!]);
     expect([first.cluster, second.cluster, second.parent]).toEqual(['Größe', 'Größe', first.snapshot]);
     for (const words of [composed!, apart!]) {
-      expect(await program.json<unknown[]>(['snapshots', ...words])).toHaveLength(2);
-      expect(await program.json(['stats', ...words])).toMatchObject({ clusters: [{ snapshots: 2 }] });
+      expect(await program.runAndParseJson<unknown[]>(['snapshots', ...words])).toHaveLength(2);
+      expect(await program.runAndParseJson(['stats', ...words])).toMatchObject({
+        clusters: [{ snapshots: 2 }],
+      });
     }
   });
 
   it('refuses a truncated file, and the latest snapshot stays the same', async () => {
     const where = [...owner, '--cluster', 'half'];
-    const whole = await program.json<ImportedFile>([
+    const whole = await program.runAndParseJson<ImportedFile>([
       'import',
       at('one.db'),
       ...where,
@@ -132,7 +134,7 @@ await describeWith(requireEtcd(), 'importing files of a real etcd', (tools: Etcd
       const ended = await program.run(['import', at('two.db.part'), ...where, '--skip-hash-check']);
       expect(ended).toMatchObject({ code: 1, stderr: expect.stringContaining('is truncated') as string });
     }
-    const latest = await program.json<SnapshotDocument>(['show', 'latest', ...where]);
+    const latest = await program.runAndParseJson<SnapshotDocument>(['show', 'latest', ...where]);
     expect(latest.snapshot).toBe(whole.snapshot);
   });
 
@@ -142,9 +144,14 @@ await describeWith(requireEtcd(), 'importing files of a real etcd', (tools: Etcd
     writeFileSync(at('backups/snapshot_2026-05-01_020304.db.gz'), gzipSync(readFileSync(at('one.db'))));
     writeFileSync(at('backups/README'), 'backups');
     const words = ['import', at('backups'), ...owner, '--cluster', 'folder'];
-    const first = await program.json<ImportedFolder>(words);
+    const first = await program.runAndParseJson<ImportedFolder>(words);
     expect(first).toMatchObject({ imported: 2, present: 0, passedOver: 1, failed: 0 });
-    const listed = await program.json<SnapshotDocument[]>(['snapshots', ...owner, '--cluster', 'folder']);
+    const listed = await program.runAndParseJson<SnapshotDocument[]>([
+      'snapshots',
+      ...owner,
+      '--cluster',
+      'folder',
+    ]);
     expect(listed.map(({ time, parent }) => [time, parent])).toEqual([
       ['2026-05-01T02:03:04.000Z', null],
       ['2026-05-02T02:03:04.000Z', listed[0]!.snapshot],

@@ -26,7 +26,7 @@ await describeWith(tools, 'incremental snapshots', ([etcdTools, moto]) => {
   const at = (...names: string[]): string => path.join(folder, ...names);
   const owner = (): string[] => ['--identity-file', at('me.key')];
   const json = <T>(...words: readonly string[]): Promise<T> =>
-    program.json<T>([...words, ...owner()], { env: server.credentials });
+    program.runAndParseJson<T>([...words, ...owner()], { env: server.credentials });
   const backUp = (): Promise<SnapshotDocument> =>
     json(
       ...['backup', '--store', at('store'), '--full-every', '1d'],
@@ -56,8 +56,8 @@ await describeWith(tools, 'incremental snapshots', ([etcdTools, moto]) => {
       MotoServer.start(moto),
       EtcdCluster.start(),
     ]);
-    client = await cluster.client();
-    await program.json(['init', at('store'), '--generate-identity', at('me.key')]);
+    client = await cluster.createClient();
+    await program.runAndParseJson(['init', at('store'), '--generate-identity', at('me.key')]);
     for (let i = 0; i < 100; i++) await client.put(`/registry/pods/shop/${i}`, 'x'.repeat(500));
     await encrypt('one', 'key1');
     full = incremental = await backUp();
@@ -67,7 +67,7 @@ await describeWith(tools, 'incremental snapshots', ([etcdTools, moto]) => {
     incremental = await goOn();
   });
   afterAll(async () => {
-    program.remove();
+    program.removeTemporaryBuild();
     await Promise.all([server.stop(), cluster.stop()]);
     rmSync(folder, { recursive: true, force: true });
   });
@@ -79,7 +79,9 @@ await describeWith(tools, 'incremental snapshots', ([etcdTools, moto]) => {
   it('can be copied without their parents, also to cold storage with locks', async () => {
     await server.makeBucket('locked', { objectLock: true });
     const url = `${server.url('locked', 'etcd')}&lock=governance:1d&chunk-class=GLACIER`;
-    await program.json(['init', url, '--copy-keys-from', at('store')], { env: server.credentials });
+    await program.runAndParseJson(['init', url, '--copy-keys-from', at('store')], {
+      env: server.credentials,
+    });
     await json('copy', incremental.snapshot, '--from', at('store'), '--to', url);
     expect(await json('snapshots', '--store', url)).toMatchObject([{ snapshot: incremental.snapshot }]);
     await expectRestored(url, incremental);
@@ -99,7 +101,7 @@ await describeWith(tools, 'incremental snapshots', ([etcdTools, moto]) => {
   });
 
   it('can be repaired from a copy, and then serve as a parent again', async () => {
-    await program.json(['init', at('copy'), '--copy-keys-from', at('store')]);
+    await program.runAndParseJson(['init', at('copy'), '--copy-keys-from', at('store')]);
     await json('copy', '--from', at('store'), '--to', at('copy'));
     const [ofCluster] = readdirSync(at('store', 'clusters'));
     for (const name of readdirSync(at('store', 'clusters', ofCluster!, 'chunks')))

@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { describeWith, EtcdCluster, fillKube, requireEtcd } from '@etcd-kloset/testing';
+import { describeWith, EtcdCluster, fillEtcdWithKubeObjects, requireEtcd } from '@etcd-kloset/testing';
 import { buildProgram, type Program } from './testing/program.ts';
 
 /** Keys with terminal escapes, newlines and path traversal. */
@@ -59,7 +59,7 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
     ];
     const cluster = await EtcdCluster.start();
     try {
-      const client = await cluster.client();
+      const client = await cluster.createClient();
       for (const key of NASTY) await client.put(key, Buffer.from(`value of ${key}`));
       await client.put('bytes', BYTES);
       await client.put('app/a', Buffer.from('1'));
@@ -105,25 +105,25 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
       const ciphertext = Buffer.from(ENCRYPTED.values[ACCOUNT]!, 'base64').toString('latin1');
       await client.put(ACCOUNT, Buffer.from(ciphertext.replace(':key1:', ':key2:'), 'latin1'));
       await client.put('/registry/secrets/shop/shut', 'k8s:enc:aescbc:v1:key1:0123456789abcdef');
-      await fillKube(client, { scale: 0.01 });
+      await fillEtcdWithKubeObjects(client, { scale: 0.01 });
       await cluster.etcdctl(['snapshot', 'save', file], { member: 0 });
       program = await buildProgram();
     } finally {
       await cluster.stop();
     }
-    await program.json(['init', store, '--generate-identity', identity]);
+    await program.runAndParseJson(['init', store, '--generate-identity', identity]);
     owner = ['--store', store, '--identity-file', identity];
     const [, secret] = /"secretbox":.*?"secret":"([^"]+)"/.exec(JSON.stringify(ENCRYPTED.config))!;
     const machine = path.join(folder, 'controlplane.yaml');
     writeFileSync(machine, `version: v1alpha1\ncluster:\n  secretboxEncryptionSecret: ${secret}\n`);
-    await program.json(['import', file, ...owner, '--cluster', 'c', '--attach', machine]);
+    await program.runAndParseJson(['import', file, ...owner, '--cluster', 'c', '--attach', machine]);
   });
   afterAll(() => {
-    program.remove();
+    program.removeTemporaryBuild();
     rmSync(folder, { recursive: true, force: true });
   });
 
-  const ask = (...words: string[]) => program.json<KeyDocument[]>([...words, ...owner]);
+  const ask = (...words: string[]) => program.runAndParseJson<KeyDocument[]>([...words, ...owner]);
 
   it('lists keys as folders, or recursively', async () => {
     const levels = await ask('ls', 'latest');
@@ -253,7 +253,7 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
     expect(stderr).toContain(
       `2 objects of namespace bare were deleted since revision ${full}: --revision ${full} has them`,
     );
-    const { files } = await program.json<{ files: number }>([
+    const { files } = await program.runAndParseJson<{ files: number }>([
       ...['export', 'latest', ...words],
       ...['--revision', String(full)],
     ]);
@@ -329,7 +329,7 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
 
   it('accepts kubectl names as a prefix, including the short names of custom resources', async () => {
     const output = path.join(folder, 'widgets');
-    const { files } = await program.json<{ files: number }>([
+    const { files } = await program.runAndParseJson<{ files: number }>([
       'export',
       'latest',
       'widgets',
@@ -368,7 +368,7 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
 
   it('never exports a file outside the output folder', async () => {
     const output = path.join(folder, 'a', 'b', 'c', 'out');
-    await program.json(['export', 'latest', 'n', '--output', output, ...owner]);
+    await program.runAndParseJson(['export', 'latest', 'n', '--output', output, ...owner]);
     const all = path.join(folder, 'a', 'b', 'c', 'all');
     const { code, stdout } = await program.run(['export', 'latest', '--all', '-o', all, ...owner, '--json']);
     const { files } = JSON.parse(stdout) as { readonly files: number };

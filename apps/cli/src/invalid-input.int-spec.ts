@@ -16,12 +16,20 @@ describe('invalid input', () => {
     program = await buildProgram();
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-wrong-'));
     const at = (name: string): string => path.join(folder, name);
-    await program.json(['init', at('s'), '--generate-identity', at('me.key')]);
-    await program.json(['init', at('other'), '--generate-identity', at('other.key')]);
+    await program.runAndParseJson(['init', at('s'), '--generate-identity', at('me.key')]);
+    await program.runAndParseJson(['init', at('other'), '--generate-identity', at('other.key')]);
     const owner = ['--store', at('s'), '--identity-file', at('me.key')];
-    await program.json(['keys', 'writer', ...owner, '--output', at('w.key')]);
-    await program.json(['keys', 'writer', ...owner, '--cluster', 'prod', '--output', at('prod.key')]);
-    await program.json(['keys', 'keeper', ...owner, '--output', at('k.key')]);
+    await program.runAndParseJson(['keys', 'writer', ...owner, '--output', at('w.key')]);
+    await program.runAndParseJson([
+      'keys',
+      'writer',
+      ...owner,
+      '--cluster',
+      'prod',
+      '--output',
+      at('prod.key'),
+    ]);
+    await program.runAndParseJson(['keys', 'keeper', ...owner, '--output', at('k.key')]);
     writeFileSync(at('passphrase'), 'wrong\n', { mode: 0o600 });
     writeFileSync(at('file'), 'x'.repeat(512 + 32));
     writeFileSync(at('later'), 'x');
@@ -33,7 +41,7 @@ describe('invalid input', () => {
 
   afterAll(() => {
     expect(readdirSync(folder, { recursive: true, encoding: 'utf8' })).toEqual(before);
-    program.remove();
+    program.removeTemporaryBuild();
     rmSync(folder, { recursive: true, force: true });
   });
 

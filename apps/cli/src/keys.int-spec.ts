@@ -49,7 +49,7 @@ describe('the keys of a store', () => {
     program = await buildProgram();
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-keys-'));
     writeFileSync(at('safe'), 'correct horse battery staple\n', { mode: 0o600 });
-    await program.json([
+    await program.runAndParseJson([
       'init',
       at('first'),
       '--generate-identity',
@@ -60,15 +60,20 @@ describe('the keys of a store', () => {
   });
 
   afterAll(() => {
-    program.remove();
+    program.removeTemporaryBuild();
     rmSync(folder, { recursive: true, force: true });
   });
 
   it('can be generated before the store exists, and never replace a file', async () => {
-    await program.json(['keys', 'generate', '--output', at('early.key')]);
+    await program.runAndParseJson(['keys', 'generate', '--output', at('early.key')]);
     expect(statSync(at('early.key')).mode & 0o777).toBe(0o600);
-    await program.json(['init', at('early'), '--recipient', readFileSync(at('early.key.pub'), 'utf8')]);
-    await program.json([
+    await program.runAndParseJson([
+      'init',
+      at('early'),
+      '--recipient',
+      readFileSync(at('early.key.pub'), 'utf8'),
+    ]);
+    await program.runAndParseJson([
       'keys',
       'writer',
       '--store',
@@ -79,7 +84,7 @@ describe('the keys of a store', () => {
       at('early.writer'),
     ]);
     rmSync(at('early.key'));
-    await expect(program.json(['keys', 'generate', '--output', at('early.key')])).rejects.toThrow(
+    await expect(program.runAndParseJson(['keys', 'generate', '--output', at('early.key')])).rejects.toThrow(
       'key.file-exists',
     );
     expect(readdirSync(folder)).not.toContain('early.key');
@@ -87,7 +92,7 @@ describe('the keys of a store', () => {
 
   const store = (): string[] => ['--store', at('first')];
   const names = async (): Promise<string[]> =>
-    (await program.json<MadeKeyFile[]>(['keys', 'list', ...store()])).map(({ label }) => label);
+    (await program.runAndParseJson<MadeKeyFile[]>(['keys', 'list', ...store()])).map(({ label }) => label);
 
   it('are created for each given owner, and the identity file is private', async () => {
     expect(await names()).toEqual(['alice', 'safe']);
@@ -101,7 +106,7 @@ describe('the keys of a store', () => {
       ['--identity-file', at('alice.key')],
       ['--passphrase-file', at('safe')],
     ]) {
-      await expect(program.json(['snapshots', ...store(), ...key])).resolves.toEqual([]);
+      await expect(program.runAndParseJson(['snapshots', ...store(), ...key])).resolves.toEqual([]);
     }
   });
 
@@ -118,8 +123,8 @@ describe('the keys of a store', () => {
     const words = ['keys', 'add', '--store', at('second'), '--identity-file', at('classic.key')];
     const added = await program.run([...words, '--new-passphrase-file', at('safe')]);
     expect(added.stdout).toContain(` With --store-id ${id!}, any other store is rejected.`);
-    await program.json(['keys', 'remove', 'safe', ...words.slice(2)]);
-    const listed = await program.json<MadeKeyFile[]>(['keys', 'list', '--store', at('second')]);
+    await program.runAndParseJson(['keys', 'remove', 'safe', ...words.slice(2)]);
+    const listed = await program.runAndParseJson<MadeKeyFile[]>(['keys', 'list', '--store', at('second')]);
     expect(listed.map(({ label, postQuantum }) => [label, postQuantum])).toEqual([
       ['alice', true],
       ['classic', false],
@@ -128,7 +133,7 @@ describe('the keys of a store', () => {
   });
 
   it('can be added and removed with an owner key, except the last one', async () => {
-    const [added] = await program.json<MadeKeyFile[]>([
+    const [added] = await program.runAndParseJson<MadeKeyFile[]>([
       ...[
         'keys',
         'add',
@@ -140,9 +145,9 @@ describe('the keys of a store', () => {
       ],
     ]);
     expect(added).toMatchObject({ label: 'bob', postQuantum: true });
-    await expect(program.json(['snapshots', ...store(), '--identity-file', at('bob.key')])).resolves.toEqual(
-      [],
-    );
+    await expect(
+      program.runAndParseJson(['snapshots', ...store(), '--identity-file', at('bob.key')]),
+    ).resolves.toEqual([]);
     const bob = ['--identity-file', at('bob.key')];
     const ofAlice = await program.run([
       ...['keys', 'remove', 'alice', ...store()],
@@ -160,14 +165,14 @@ describe('the keys of a store', () => {
       stderr: expect.stringContaining('opens with the identity') as string,
     });
     expect(await program.run(['keys', 'remove', 'safe', ...store()])).toMatchObject({ code: 2 });
-    await program.json(['keys', 'remove', 'safe', ...store(), ...bob]);
+    await program.runAndParseJson(['keys', 'remove', 'safe', ...store(), ...bob]);
     expect(await program.run(['keys', 'remove', 'bob', ...store(), ...bob])).toMatchObject({ code: 1 });
     expect(await names()).toEqual(['bob']);
   });
 
   it('do not count as a remaining owner if they belong to another store', async () => {
-    await program.json(['init', at('sixth'), '--generate-identity', at('dan.key')]);
-    await program.json(['init', at('dead'), '--generate-identity', at('eve.key')]);
+    await program.runAndParseJson(['init', at('sixth'), '--generate-identity', at('dan.key')]);
+    await program.runAndParseJson(['init', at('dead'), '--generate-identity', at('eve.key')]);
     const [left] = readdirSync(at('dead/keys'));
     copyFileSync(at(`dead/keys/${left!}`), at(`sixth/keys/${left!}`));
     const keys = ['--identity-file', at('dan.key'), '--identity-file', at('eve.key')];
@@ -176,15 +181,17 @@ describe('the keys of a store', () => {
       code: 1,
       stderr: expect.stringContaining('holds the keys of store') as string,
     });
-    await program.json(['keys', 'remove', 'eve', '--store', at('sixth'), ...keys]);
+    await program.runAndParseJson(['keys', 'remove', 'eve', '--store', at('sixth'), ...keys]);
   });
 
   it('come from the environment only if the command line names no owner', async () => {
     const words = ['init', at('third'), '--generate-identity', at('third.key')];
-    await program.json(words, { env: { ETCD_KLOSET_PASSPHRASE_FILE: at('safe') } });
-    const listed = await program.json<MadeKeyFile[]>(['keys', 'list', '--store', at('third')]);
+    await program.runAndParseJson(words, { env: { ETCD_KLOSET_PASSPHRASE_FILE: at('safe') } });
+    const listed = await program.runAndParseJson<MadeKeyFile[]>(['keys', 'list', '--store', at('third')]);
     expect(listed.map(({ label }) => label)).toEqual(['third']);
-    await program.json(['init', at('fourth')], { env: { ETCD_KLOSET_PASSPHRASE_FILE: at('safe') } });
+    await program.runAndParseJson(['init', at('fourth')], {
+      env: { ETCD_KLOSET_PASSPHRASE_FILE: at('safe') },
+    });
   });
 
   it('are reported if they were written but creating the store failed', async () => {
@@ -207,21 +214,21 @@ describe('the keys of a store', () => {
   it('for writing and maintenance are private files, and never overwritten', async () => {
     const owner = [...store(), '--identity-file', at('bob.key')];
     for (const role of ['writer', 'keeper']) {
-      await program.json(['keys', role, ...owner, '--output', at(role)]);
+      await program.runAndParseJson(['keys', role, ...owner, '--output', at(role)]);
       expect(statSync(at(role)).mode & 0o777).toBe(0o600);
       const text = readFileSync(at(role), 'utf8');
       expect(await program.run(['keys', role, ...owner, '--output', at(role)])).toMatchObject({ code: 1 });
       expect(readFileSync(at(role), 'utf8')).toBe(text);
-      await expect(program.json(['snapshots', ...store(), `--${role}-key-file`, at(role)])).resolves.toEqual(
-        [],
-      );
+      await expect(
+        program.runAndParseJson(['snapshots', ...store(), `--${role}-key-file`, at(role)]),
+      ).resolves.toEqual([]);
     }
   });
 
   it.each(['maintenance', 'keeper'])('for maintenance are created by `keys %s`', async (command) => {
     const file = at(`from-${command}.key`);
     const owner = [...store(), '--identity-file', at('bob.key')];
-    expect(await program.json(['keys', command, ...owner, '--output', file])).toMatchObject({
+    expect(await program.runAndParseJson(['keys', command, ...owner, '--output', file])).toMatchObject({
       role: 'keeper',
     });
     expect(await program.run(['prune', ...store(), '--key-file', file])).toMatchObject({ code: 0 });
@@ -245,14 +252,28 @@ describe('the keys of a store', () => {
 
     beforeAll(async () => {
       const people = ['ann', 'ben', 'cat'].flatMap((name) => ['--generate-identity', at(`${name}.key`)]);
-      await program.json(['init', at('rotated'), ...people, '--passphrase-file', at('safe')]);
+      await program.runAndParseJson(['init', at('rotated'), ...people, '--passphrase-file', at('safe')]);
       for (const role of ['writer', 'keeper'])
-        await program.json(['keys', role, ...rotated(), ...keyFor('ann'), '-o', file(`${role}-1`)]);
+        await program.runAndParseJson([
+          'keys',
+          role,
+          ...rotated(),
+          ...keyFor('ann'),
+          '-o',
+          file(`${role}-1`),
+        ]);
     });
 
     it('every owner has access to the new epoch, and old writer keys are listed as replaced', async () => {
       expect(await rotate(...keyFor('ann'), '--overlap', '2h')).toMatchObject({ code: 0 });
-      await program.json(['keys', 'writer', ...rotated(), ...keyFor('cat'), '-o', file('writer-2')]);
+      await program.runAndParseJson([
+        'keys',
+        'writer',
+        ...rotated(),
+        ...keyFor('cat'),
+        '-o',
+        file('writer-2'),
+      ]);
       const listed = await listKeys('--credential', file('writer-1'), '--credential', file('writer-2'));
       expect(listed).toMatch(/epoch-2-\S+ +the key of any remaining owner +intact, from 20/);
       expect(listed).toMatch(/writer-1 +writer key, epoch 1, created 20.* REPLACED/);
@@ -298,7 +319,7 @@ describe('the keys of a store', () => {
         shutOut: [expect.stringMatching(/^cat-/) as string],
       });
       for (const key of [keyFor('ann'), keyFor('ben'), ['--passphrase-file', at('safe')]]) {
-        const made = await program.json<{ epoch: number }>([
+        const made = await program.runAndParseJson<{ epoch: number }>([
           ...['keys', 'keeper', ...rotated(), ...key, '-o', file(`keeper-${key[1]!.replaceAll('/', '-')}`)],
         ]);
         expect(made.epoch).toBe(4);

@@ -12,10 +12,10 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { describeWith, freePorts, EtcdCluster, requireEtcd, ROOT, run } from '@etcd-kloset/testing';
+import { describeWith, reserveFreePorts, EtcdCluster, requireEtcd, ROOT, run } from '@etcd-kloset/testing';
 import { type SnapshotDocument } from './output/snapshot-json.ts';
 import { buildProgram, type Program } from './testing/program.ts';
-import { saveSnapshotFiles, type SnapshotFiles } from './testing/snapshot-files.ts';
+import { copySnapshotFixtures, type SnapshotFiles } from './testing/snapshot-files.ts';
 
 await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
   let program: Program;
@@ -27,18 +27,18 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
 
   beforeAll(async () => {
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-cli-'));
-    [program, files] = await Promise.all([buildProgram(), saveSnapshotFiles(folder)]);
+    [program, files] = await Promise.all([buildProgram(), copySnapshotFixtures(folder)]);
     const store = path.join(folder, 'store');
     const identity = path.join(folder, 'me.key');
     const writerKey = path.join(folder, 'writer.key');
-    await program.json(['init', store, '--generate-identity', identity]);
+    await program.runAndParseJson(['init', store, '--generate-identity', identity]);
     owner = ['--store', store, '--identity-file', identity];
-    await program.json(['keys', 'writer', ...owner, '--output', writerKey]);
+    await program.runAndParseJson(['keys', 'writer', ...owner, '--output', writerKey]);
     writer = ['--store', store, '--writer-key-file', writerKey];
   });
 
   afterAll(() => {
-    program.remove();
+    program.removeTemporaryBuild();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -50,12 +50,12 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
   it('backs up a live cluster, verifies the snapshot, and then stores only new data', async () => {
     const cluster = await EtcdCluster.start();
     try {
-      const client = await cluster.client();
+      const client = await cluster.createClient();
       for (let i = 0; i < 300; i++) await client.put(`app/${i}`, 'x'.repeat(100));
       const backup = ['backup', ...writer, '--cluster', 'live', '--endpoints', cluster.endpoints[0]!];
-      const first = await program.json<SnapshotDocument>(backup);
+      const first = await program.runAndParseJson<SnapshotDocument>(backup);
       await client.put('app/1', 'y');
-      const second = await program.json<SnapshotDocument>(
+      const second = await program.runAndParseJson<SnapshotDocument>(
         [...backup, '--label', 'run=2', '--require-proof'],
         {
           env: { ETCDCTL_ENDPOINTS: '127.0.0.1:1' },
@@ -95,7 +95,14 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
       expect(second.bytes.added).toBeLessThan(first.bytes.added / 2);
       expect(second.chunks.total).toBeGreaterThanOrEqual(second.chunks.new);
 
-      const status = await program.json(['status', ...writer, '--max-age', '1h', '--cluster', 'live']);
+      const status = await program.runAndParseJson([
+        'status',
+        ...writer,
+        '--max-age',
+        '1h',
+        '--cluster',
+        'live',
+      ]);
       expect(status).toMatchObject({
         ok: true,
         maxAgeSeconds: 3600,
@@ -130,7 +137,7 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
         '--key',
         key,
       ];
-      await program.json([...backup, ...byFlags, '--user', ROOT.name, '--password-file', secret]);
+      await program.runAndParseJson([...backup, ...byFlags, '--user', ROOT.name, '--password-file', secret]);
       const env = {
         ETCDCTL_ENDPOINTS: endpoint,
         ETCDCTL_CACERT: cluster.certificates!.ca,
@@ -138,7 +145,7 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
         ETCDCTL_KEY: key,
         ETCDCTL_USER: `${ROOT.name}:${ROOT.password}`,
       };
-      await program.json(backup, { env });
+      await program.runAndParseJson(backup, { env });
       const denied = await program.run(backup, { env: { ...env, ETCDCTL_USER: `${ROOT.name}:wrong` } });
       expect(denied).toMatchObject({ code: 1, stdout: '' });
     } finally {
@@ -148,7 +155,7 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
 
   it("imports etcdctl's snapshot files and restores them unchanged", async () => {
     for (const [cluster, file] of Object.entries(files) as [string, string][]) {
-      const imported = await program.json<SnapshotDocument>([
+      const imported = await program.runAndParseJson<SnapshotDocument>([
         'import',
         file,
         ...writer,
@@ -165,7 +172,7 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
         proof: 'unproven',
       });
       const output = path.join(folder, `${cluster}.restored`);
-      const restored = await program.json<{ sha256: string; size: number }>([
+      const restored = await program.runAndParseJson<{ sha256: string; size: number }>([
         'restore',
         imported.snapshot.slice(0, -2),
         ...owner,
@@ -186,7 +193,7 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
   });
 
   it('lists the snapshots, the newest last', async () => {
-    const listed = await program.json<SnapshotDocument[]>(['snapshots', ...writer]);
+    const listed = await program.runAndParseJson<SnapshotDocument[]>(['snapshots', ...writer]);
     expect(listed.map(({ cluster }) => cluster).sort()).toEqual([
       'kubernetes',
       'live',
@@ -196,7 +203,12 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
       'tiny',
     ]);
     expect(listed.map(({ time }) => time)).toEqual(listed.map(({ time }) => time).sort());
-    const labelled = await program.json<SnapshotDocument[]>(['snapshots', ...writer, '--label', 'run=2']);
+    const labelled = await program.runAndParseJson<SnapshotDocument[]>([
+      'snapshots',
+      ...writer,
+      '--label',
+      'run=2',
+    ]);
     expect(labelled.map(({ labels }) => labels)).toEqual([{ run: '2' }]);
     const { stdout } = await program.run(['snapshots', ...writer, '--cluster', 'tiny']);
     expect(stdout.split('\n').map((line) => line.split(/ {2,}/)[1])).toEqual(['CLUSTER', 'tiny', undefined]);
@@ -208,7 +220,7 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
       readonly prefixes: readonly { prefix: string; keys: number; rows: number; bytes: number }[] | null;
       readonly buckets: readonly { name: string; rows: number }[];
     }
-    const tiny = await program.json<Shown>(['show', 'latest', '--cluster', 'tiny', ...owner]);
+    const tiny = await program.runAndParseJson<Shown>(['show', 'latest', '--cluster', 'tiny', ...owner]);
     expect(tiny.keys).toBe(1);
     expect(tiny.prefixes!.map(({ prefix, keys, rows }) => [prefix, keys, rows])).toEqual([
       ['app', 1, 2],
@@ -216,7 +228,13 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
     ]);
     expect(tiny.buckets.find(({ name }) => name === 'key')).toMatchObject({ rows: 4 });
 
-    const asWriter = await program.json<Shown>(['show', 'latest', '--cluster', 'kubernetes', ...writer]);
+    const asWriter = await program.runAndParseJson<Shown>([
+      'show',
+      'latest',
+      '--cluster',
+      'kubernetes',
+      ...writer,
+    ]);
     expect([asWriter.keys, asWriter.prefixes]).toEqual([null, null]);
     const text = await program.run(['show', 'latest', '--cluster', 'kubernetes', ...owner]);
     expect(text.stdout).toMatch(
@@ -230,8 +248,8 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
       readonly clusters: readonly { cluster: string; bytes: { streamed: number } }[];
       readonly total: { bytes: { streamed: number; kept: number }; objects: number };
     }
-    const { clusters, total } = await program.json<Stats>(['snapshots', '--sizes', ...writer]);
-    expect(await program.json(['stats', ...writer])).toEqual({ clusters, total });
+    const { clusters, total } = await program.runAndParseJson<Stats>(['snapshots', '--sizes', ...writer]);
+    expect(await program.runAndParseJson(['stats', ...writer])).toEqual({ clusters, total });
     expect(clusters.map(({ cluster }) => cluster)).toEqual(['kubernetes', 'live', 'secured', 'tiny']);
     const sizes = readdirSync(path.join(folder, 'store'), { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
@@ -248,11 +266,11 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
     writeFileSync(path.join(pki, 'etcd/ca.key'), 'secret key');
     writeFileSync(path.join(pki, 'empty'), '');
     chmodSync(path.join(pki, 'etcd/ca.key'), 0o400);
-    const { snapshot } = await program.json<SnapshotDocument>([
+    const { snapshot } = await program.runAndParseJson<SnapshotDocument>([
       ...['import', files.tiny, ...writer, '--cluster', 'attached', '--attach', pki, '--attach', files.tiny],
     ]);
     const target = path.join(folder, 'attached');
-    await program.json(['restore', snapshot, ...owner, '--attachments', target]);
+    await program.runAndParseJson(['restore', snapshot, ...owner, '--attachments', target]);
     expect(readFileSync(path.join(target, 'pki/etcd/ca.key'), 'utf8')).toBe('secret key');
     expect(statSync(path.join(target, 'pki/etcd/ca.key')).mode & 0o777).toBe(0o400);
     expect(readFileSync(path.join(target, 'pki/empty'), 'utf8')).toBe('');
@@ -266,7 +284,11 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
     mkdirSync(path.join(host, 'etc/kubernetes/pki'), { recursive: true });
     writeFileSync(path.join(host, 'etc/kubernetes/pki/sa.key'), 'signs tokens', { mode: 0o600 });
     const backup = ['import', files.tiny, ...writer, '--cluster', 'preset', '--attach-root', host];
-    const { attachments } = await program.json<SnapshotDocument>([...backup, '--attach-preset', 'kubeadm']);
+    const { attachments } = await program.runAndParseJson<SnapshotDocument>([
+      ...backup,
+      '--attach-preset',
+      'kubeadm',
+    ]);
     expect(attachments).toEqual([
       expect.objectContaining({ name: 'etc/kubernetes/pki/sa.key', mode: 0o600, size: 12 }),
     ]);
@@ -281,7 +303,14 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
     mkdirSync(path.join(server, 'db/etcd'), { recursive: true });
     for (const name of ['token', 'db/state.db', 'db/etcd/name']) writeFileSync(path.join(server, name), 'x');
     const { code, stderr } = await program.run([
-      ...['backup', ...writer, '--cluster', 'sqlite', '--endpoints', `127.0.0.1:${(await freePorts(1))[0]!}`],
+      ...[
+        'backup',
+        ...writer,
+        '--cluster',
+        'sqlite',
+        '--endpoints',
+        `127.0.0.1:${(await reserveFreePorts(1))[0]!}`,
+      ],
       ...['--attach-preset', 'k3s', '--attach-root', path.join(folder, 'sqlite-host')],
     ]);
     expect({ code, stderr }).toEqual({
@@ -292,16 +321,18 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
 
   it('checks the store with and without a key, and names corrupt objects and the snapshots that need them', async () => {
     const store = path.join(folder, 'store');
-    await expect(program.json(['check', '--store', store])).resolves.toMatchObject({
+    await expect(program.runAndParseJson(['check', '--store', store])).resolves.toMatchObject({
       sound: true,
       readData: false,
     });
-    await expect(program.json(['check', ...owner, '--read-data'])).resolves.toMatchObject({ sound: true });
+    await expect(program.runAndParseJson(['check', ...owner, '--read-data'])).resolves.toMatchObject({
+      sound: true,
+    });
 
     const copy = path.join(folder, 'damaged');
     await run('cp', ['-r', store, copy]);
     const { snapshot } = (
-      await program.json<SnapshotDocument[]>(['snapshots', ...writer, '--cluster', 'tiny'])
+      await program.runAndParseJson<SnapshotDocument[]>(['snapshots', ...writer, '--cluster', 'tiny'])
     )[0]!;
     const record = readdirSync(copy, { recursive: true, encoding: 'utf8' }).find((name) =>
       name.endsWith(snapshot),

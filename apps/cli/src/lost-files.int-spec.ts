@@ -15,7 +15,7 @@ beforeAll(async () => {
   folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-lost-'));
 });
 afterAll(() => {
-  program.remove();
+  program.removeTemporaryBuild();
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -34,7 +34,15 @@ describe('a store of an earlier release that loses its oldest files', () => {
     for (const file of readdirSync(folder))
       if (/\.(txt|key)$|^passphrase$/.test(file)) chmodSync(at(file), 0o600);
     store[1] = at('store');
-    await program.json(['restore', 'latest', ...owner(), '--cluster', 'prod', '--output', at('prod.db')]);
+    await program.runAndParseJson([
+      'restore',
+      'latest',
+      ...owner(),
+      '--cluster',
+      'prod',
+      '--output',
+      at('prod.db'),
+    ]);
   });
 
   it('is not mistaken for an empty location before backup copies of the files exist', async () => {
@@ -53,13 +61,13 @@ describe('a store of an earlier release that loses its oldest files', () => {
     }
     // This machine remembers the store id, so it can recreate the file.
     unlinkSync(at('store/kloset.json'));
-    expect(await program.json(['snapshots', ...writer()])).not.toEqual([]);
+    expect(await program.runAndParseJson(['snapshots', ...writer()])).not.toEqual([]);
     expect(roots()).toContain('kloset.json');
   });
 
   it('opens with every key from the copies that the next backup writes, and gets the files back', async () => {
     const there = roots();
-    await program.json(['import', at('prod.db'), ...writer(), '--cluster', 'prod']);
+    await program.runAndParseJson(['import', at('prod.db'), ...writer(), '--cluster', 'prod']);
     for (const key of [owner(), writer(), [...store, '--passphrase-file', at('passphrase')]]) {
       expire();
       const listed = await program.run([
@@ -77,7 +85,7 @@ describe('a store of an earlier release that loses its oldest files', () => {
       expire();
       expect((await program.run(['snapshots', ...key])).code).toBe(0);
     }
-    await program.json(['import', at('prod.db'), ...writer(), '--cluster', 'again']);
+    await program.runAndParseJson(['import', at('prod.db'), ...writer(), '--cluster', 'again']);
     expect(roots()).toEqual(there);
     expect((await program.run(['snapshots', ...owner()])).stderr).toBe('');
   });

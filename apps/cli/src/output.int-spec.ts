@@ -6,7 +6,7 @@ import path from 'node:path';
 import { describeWith, requireEtcd } from '@etcd-kloset/testing';
 import { type SnapshotDocument } from './output/snapshot-json.ts';
 import { buildProgram, runProcess, type Program } from './testing/program.ts';
-import { saveSnapshotFiles, type SnapshotFiles } from './testing/snapshot-files.ts';
+import { copySnapshotFixtures, type SnapshotFiles } from './testing/snapshot-files.ts';
 
 await describeWith(requireEtcd(), 'the output of the program', () => {
   let program: Program;
@@ -16,16 +16,16 @@ await describeWith(requireEtcd(), 'the output of the program', () => {
 
   beforeAll(async () => {
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-output-'));
-    [program, files] = await Promise.all([buildProgram(), saveSnapshotFiles(folder)]);
+    [program, files] = await Promise.all([buildProgram(), copySnapshotFixtures(folder)]);
     const store = path.join(folder, 'store');
     const identity = path.join(folder, 'me.key');
-    await program.json(['init', store, '--generate-identity', identity]);
+    await program.runAndParseJson(['init', store, '--generate-identity', identity]);
     owner = ['--store', store, '--identity-file', identity];
-    await program.json(['import', files.kubernetes, ...owner, '--cluster', 'c']);
+    await program.runAndParseJson(['import', files.kubernetes, ...owner, '--cluster', 'c']);
   });
 
   afterAll(() => {
-    program.remove();
+    program.removeTemporaryBuild();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -96,7 +96,7 @@ await describeWith(requireEtcd(), 'the output of the program', () => {
   it('names a snapshot with a corrupt record, and an older readable one', async () => {
     const made: SnapshotDocument[] = [];
     for (let i = 0; i < 2; i++) {
-      made.push(await program.json(['import', files.tiny, ...owner, '--cluster', 'damaged']));
+      made.push(await program.runAndParseJson(['import', files.tiny, ...owner, '--cluster', 'damaged']));
     }
     // Both imports have the same time, so their order is random.
     const [older, newest] = made.map(({ snapshot }) => snapshot).sort();

@@ -92,11 +92,11 @@ function buildCommand(
       ),
     )
     .addHelpText('after', () => {
-      const variables = new Help().boxWrap(
+      const environmentHelpText = new Help().boxWrap(
         describeEnvironmentVariables(definition.options),
         getHelpWidth(output),
       );
-      return `${variables && `\n${variables}\n`}\nExamples:\n${formatExamples(definition, '  ')}`;
+      return `${environmentHelpText && `\n${environmentHelpText}\n`}\nExamples:\n${formatExamples(definition, '  ')}`;
     });
   for (const { name: argument, about: description } of definition.arguments) {
     command.addArgument(new Argument(argument.startsWith('[') ? argument : `<${argument}>`, description));

@@ -58,7 +58,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
     await server.makeBucket('locked', { objectLock: true });
     await moto.makeBucket('plain');
     await moto.makeBucket('locked', { objectLock: true });
-    const client = await cluster.client();
+    const client = await cluster.createClient();
     for (let i = 0; i < 3; i++)
       await client.txn(
         Array.from({ length: 100 }, (_, k) => ({ key: `app/${100 * i + k}`, value: 'x'.repeat(100) })),
@@ -66,7 +66,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
   });
 
   afterAll(async () => {
-    program.remove();
+    program.removeTemporaryBuild();
     await Promise.all([server.stop(), moto.stop(), cluster.stop()]);
     for (const name of Object.keys(server.credentials)) {
       if (before[name] === undefined) Reflect.deleteProperty(process.env, name);
@@ -75,7 +75,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
   });
 
   const run = (words: readonly string[]): Promise<CommandResult> => program.run(words, { env });
-  const json = <T>(words: readonly string[]): Promise<T> => program.json<T>(words, { env });
+  const json = <T>(words: readonly string[]): Promise<T> => program.runAndParseJson<T>(words, { env });
   const ownKey = (): string[] => ['--identity-file', identity];
   const backup = (url: string, key: string[]): Promise<SnapshotDocument> =>
     json(['backup', '--store', url, ...key, '--cluster', 'prod', '--endpoints', cluster.endpoints[0]!]);
@@ -87,7 +87,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
     await json(['keys', 'writer', '--store', url, ...ownKey(), '--output', writer]);
     const first = await backup(url, ['--writer-key-file', writer]);
     await pretendSnapshots(url, first.snapshot, 28);
-    const client = await cluster.client();
+    const client = await cluster.createClient();
     await client.put('app/1', 'y');
     await backup(url, ['--writer-key-file', writer]);
 
@@ -129,7 +129,10 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
     expect(made.stderr).toContain(
       `${url} uses the server ${server.endpoint}, which comes from AWS_ENDPOINT_URL`,
     );
-    const { server: reported } = await program.json<{ server: object }>(['check', '--store', url], there);
+    const { server: reported } = await program.runAndParseJson<{ server: object }>(
+      ['check', '--store', url],
+      there,
+    );
     expect(reported).toEqual({ endpoint: server.endpoint, comparesBy: 'sha-256' });
   });
 

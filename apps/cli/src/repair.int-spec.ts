@@ -37,7 +37,7 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
 
   beforeAll(async () => (program = await buildProgram()));
   afterAll(() => {
-    program.remove();
+    program.removeTemporaryBuild();
   });
   beforeEach(async () => {
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-care-'));
@@ -46,7 +46,12 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     owner = ['--store', at('store'), '--identity-file', at('identity.txt')];
     maintenanceOptions = ['--store', at('store'), '--keeper-key-file', at('keeper.key')];
     prod = (
-      await program.json<(typeof prod)[]>(['snapshots', ...maintenanceOptions, '--cluster', 'prod'])
+      await program.runAndParseJson<(typeof prod)[]>([
+        'snapshots',
+        ...maintenanceOptions,
+        '--cluster',
+        'prod',
+      ])
     )[0]!;
   });
   afterEach(() => {
@@ -65,9 +70,11 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
   }
 
   it('checks part of the store, and shows the results of earlier checks', async () => {
-    const quick = await program.json<CheckDocument>(['check', ...maintenanceOptions, '--quick']);
+    const quick = await program.runAndParseJson<CheckDocument>(['check', ...maintenanceOptions, '--quick']);
     expect(quick.listed.objects).toBeGreaterThan(3);
-    expect(await program.json(['check', ...maintenanceOptions, '--read-all-within', '30d'])).toMatchObject({
+    expect(
+      await program.runAndParseJson(['check', ...maintenanceOptions, '--read-all-within', '30d']),
+    ).toMatchObject({
       sound: true,
     });
     const reported = await program.run(['check', ...maintenanceOptions, '--last', '--cluster', 'prod']);
@@ -88,57 +95,57 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     expect(asked.code).toBe(1);
     const { planned } = JSON.parse(asked.stdout) as RepairDocument;
     expect(new Set(planned.map((step) => step.do))).toEqual(new Set(['make table']));
-    const { done } = await program.json<RepairDocument>(['repair', ...owner, '--yes']);
+    const { done } = await program.runAndParseJson<RepairDocument>(['repair', ...owner, '--yes']);
     expect(done.map(({ object }) => object)).toEqual(planned.map(({ object }) => object));
-    expect(await program.json(['check', ...owner, '--read-data'])).toMatchObject({ sound: true });
+    expect(await program.runAndParseJson(['check', ...owner, '--read-data'])).toMatchObject({ sound: true });
     const words = ['restore', prod.snapshot, ...owner, '--cluster', 'prod', '--output', at('prod.db')];
-    expect(await program.json(words)).toMatchObject({ statusHash: prod.statusHash });
+    expect(await program.runAndParseJson(words)).toMatchObject({ statusHash: prod.statusHash });
   });
 
   it('rebuilds a lost chunk from the next backup, which reuses the rebuilt tables', async () => {
     const file = at('third.db');
-    await program.json(['restore', 'latest', ...owner, '--cluster', 'prod', '--output', file]);
+    await program.runAndParseJson(['restore', 'latest', ...owner, '--cluster', 'prod', '--output', file]);
     const backUp = async (): Promise<number> => {
       const words = ['import', file, ...owner, '--cluster', 'prod'];
-      return (await program.json<{ rows: { new: number } }>(words)).rows.new;
+      return (await program.runAndParseJson<{ rows: { new: number } }>(words)).rows.new;
     };
     lose('tables');
-    await program.json(['repair', ...owner, '--yes']);
+    await program.runAndParseJson(['repair', ...owner, '--yes']);
     expect(await backUp()).toBe(0);
     lose('chunks', SHARED_ROWS);
-    await program.json(['repair', ...owner, '--yes']);
+    await program.runAndParseJson(['repair', ...owner, '--yes']);
     expect(await backUp()).toBe(26);
-    const { done } = await program.json<RepairDocument>(['repair', ...owner, '--yes']);
+    const { done } = await program.runAndParseJson<RepairDocument>(['repair', ...owner, '--yes']);
     expect(done.map((step) => step.do)).toEqual([
       'make chunk',
       ...['mark whole', 'mark whole', 'mark whole', 'mark whole'],
     ]);
-    const checked = await program.json<CheckDocument>(['check', ...owner, '--read-data']);
+    const checked = await program.runAndParseJson<CheckDocument>(['check', ...owner, '--read-data']);
     expect(checked).toMatchObject({ sound: true, incomplete: [] });
   });
 
   it('copies a repaired store without a key, including replacement objects and recorded losses', async () => {
     lose('tables');
     lose('chunks', SHARED_ROWS);
-    await program.json(['repair', ...owner, '--yes']);
-    await program.json(['init', at('other'), '--copy-keys-from', at('store')]);
-    await program.json(['copy', '--from', at('store'), '--to', at('other')]);
+    await program.runAndParseJson(['repair', ...owner, '--yes']);
+    await program.runAndParseJson(['init', at('other'), '--copy-keys-from', at('store')]);
+    await program.runAndParseJson(['copy', '--from', at('store'), '--to', at('other')]);
     const [here, there] = await Promise.all(
       [at('store'), at('other')].map((store) =>
-        program.json<CheckDocument>(['check', '--store', store, ...owner.slice(2), '--read-data']),
+        program.runAndParseJson<CheckDocument>(['check', '--store', store, ...owner.slice(2), '--read-data']),
       ),
     );
     expect(here).toMatchObject({ sound: true });
     expect([there!.sound, there!.incomplete]).toEqual([true, here!.incomplete]);
-    const again = await program.json(['copy', '--from', at('store'), '--to', at('other')]);
+    const again = await program.runAndParseJson(['copy', '--from', at('store'), '--to', at('other')]);
     expect(again).toMatchObject({ objects: 0 });
   });
 
   it('restores a lost chunk from a copy', async () => {
     cpSync(at('store'), at('copy'), { recursive: true });
     lose('chunks', SHARED_ROWS);
-    await program.json(['repair', ...owner, '--from', at('copy'), '--yes']);
-    expect(await program.json(['check', ...owner, '--read-data'])).toMatchObject({ sound: true });
+    await program.runAndParseJson(['repair', ...owner, '--from', at('copy'), '--yes']);
+    expect(await program.runAndParseJson(['check', ...owner, '--read-data'])).toMatchObject({ sound: true });
   });
 
   it.each([
@@ -148,8 +155,8 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     'reports permanent losses, and etcd starts on the remaining data: %s',
     async (_, digest, expectedMessage) => {
       lose('chunks', digest);
-      await program.json(['repair', ...owner, '--yes']);
-      const { sound, incomplete } = await program.json<CheckDocument>(['check', ...owner]);
+      await program.runAndParseJson(['repair', ...owner, '--yes']);
+      const { sound, incomplete } = await program.runAndParseJson<CheckDocument>(['check', ...owner]);
       expect([sound, incomplete.map(({ snapshot }) => snapshot).includes(SECOND)]).toEqual([true, true]);
       expect((await program.run(['moments', ...owner, '--json'])).stdout).not.toContain(SECOND);
       expect((await program.run(['moments', '/', ...owner, '--json'])).stdout).toContain(SECOND);
@@ -158,7 +165,7 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
         code: 1,
         stderr: expect.stringMatching(expectedMessage) as string,
       });
-      const { file, warnings } = await program.json<Restored>([...words, '--allow-incomplete']);
+      const { file, warnings } = await program.runAndParseJson<Restored>([...words, '--allow-incomplete']);
       expect(warnings[0]).toMatch(/are lost/);
       const etcd = await RestoredEtcd.fromFile(tools, file);
       try {

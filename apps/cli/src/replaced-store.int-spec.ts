@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describeWith, requireEtcd } from '@etcd-kloset/testing';
 import { buildProgram, type Program } from './testing/program.ts';
-import { saveSnapshotFiles } from './testing/snapshot-files.ts';
+import { copySnapshotFixtures } from './testing/snapshot-files.ts';
 
 interface Made {
   readonly id: string;
@@ -27,12 +27,17 @@ await describeWith(requireEtcd(), 'a store that was replaced by a forged one', (
   beforeAll(async () => {
     program = await buildProgram();
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-exchanged-'));
-    ({ id: right } = await program.json<Made>(['init', at('store'), '--generate-identity', at('me.key')]));
+    ({ id: right } = await program.runAndParseJson<Made>([
+      'init',
+      at('store'),
+      '--generate-identity',
+      at('me.key'),
+    ]));
     const recipient = /age1pq1\S+/.exec(readFileSync(at('me.key'), 'utf8'))![0];
-    ({ id: wrong } = await program.json<Made>(['init', at('false'), '--recipient', recipient]));
-    const { tiny } = await saveSnapshotFiles(folder);
+    ({ id: wrong } = await program.runAndParseJson<Made>(['init', at('false'), '--recipient', recipient]));
+    const { tiny } = await copySnapshotFixtures(folder);
     for (const store of ['store', 'false']) {
-      await program.json([
+      await program.runAndParseJson([
         ...['import', tiny, '--cluster', 'prod'],
         ...['--store', at(store), '--identity-file', at('me.key')],
       ]);
@@ -42,7 +47,7 @@ await describeWith(requireEtcd(), 'a store that was replaced by a forged one', (
   });
 
   afterAll(() => {
-    program.remove();
+    program.removeTemporaryBuild();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -104,13 +109,13 @@ await describeWith(requireEtcd(), 'a store that was replaced by a forged one', (
 
   it('is accepted after one confirmation with --store-id, and so is the original', async () => {
     const machine = elsewhere('by turns');
-    await program.json(['snapshots', ...owner(), '--store-id', wrong], machine);
+    await program.runAndParseJson(['snapshots', ...owner(), '--store-id', wrong], machine);
     expect((await program.run(restore('right.db'), machine)).code).toBe(0);
     renameSync(at('store'), at('false'));
     renameSync(at('kept'), at('store'));
     try {
       expect((await program.run(['check', '--read-data', ...owner()], machine)).code).toBe(1);
-      await program.json(['snapshots', ...owner(), '--store-id', right], machine);
+      await program.runAndParseJson(['snapshots', ...owner(), '--store-id', right], machine);
       expect((await program.run(['check', '--read-data', ...owner()], machine)).code).toBe(0);
     } finally {
       renameSync(at('store'), at('kept'));

@@ -32,7 +32,7 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
     ...['--store', path.join(folder, 'store'), '--identity-file', path.join(folder, 'me.key')],
   ];
   const backup = (): Promise<SnapshotDocument> =>
-    program.json<SnapshotDocument>([
+    program.runAndParseJson<SnapshotDocument>([
       ...['backup', ...owner(), '--cluster', 'prod', '--endpoints', cluster.endpoints.join(',')],
     ]);
   const valueAt = async (...pointArguments: readonly string[]): Promise<string> => {
@@ -42,7 +42,9 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
   /** Runs a suggested restore command with another output file. */
   const restoreBy = async (command: string, output: string): Promise<unknown> => {
     const [, ...words] = command.split(' ');
-    return program.json(words.map((word) => (word === 'snapshot.db' ? path.join(folder, output) : word)));
+    return program.runAndParseJson(
+      words.map((word) => (word === 'snapshot.db' ? path.join(folder, output) : word)),
+    );
   };
 
   /** Writes a change-log segment as the follower does. */
@@ -93,7 +95,7 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-followed-'));
     program = await buildProgram();
     cluster = await EtcdCluster.start();
-    await program.json([
+    await program.runAndParseJson([
       ...['init', path.join(folder, 'store'), '--generate-identity', path.join(folder, 'me.key')],
     ]);
     await cluster.etcdctl(['put', KEY, 'backed up']);
@@ -108,7 +110,7 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
   });
   afterAll(async () => {
     await cluster.stop();
-    program.remove();
+    program.removeTemporaryBuild();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -137,7 +139,7 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
   it('are listed as restore points, with working commands', async () => {
     const { revision, at } = written[1]!;
     const listRestorePoints = (...more: readonly string[]) =>
-      program.json<readonly Record<string, unknown>[]>(['moments', ...owner(), ...more]);
+      program.runAndParseJson<readonly Record<string, unknown>[]>(['moments', ...owner(), ...more]);
     expect(await listRestorePoints()).toMatchObject([{ from: 1, to: written.at(-1)!.revision }]);
     const [byRevision] = await listRestorePoints('--revision', `${revision}`);
     expect(await restoreBy(String(byRevision!['command']), 'by-revision.db')).toMatchObject({ revision });
@@ -159,7 +161,12 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
     const { revision, at } = written[1]!;
     const time = ['--time', at.toISOString()];
     const programs = ['--etcd', tools.etcd, '--etcdutl', tools.etcdutl!];
-    const { drills } = await program.json<{ drills: object[] }>(['drill', ...owner(), ...time, ...programs]);
+    const { drills } = await program.runAndParseJson<{ drills: object[] }>([
+      'drill',
+      ...owner(),
+      ...time,
+      ...programs,
+    ]);
     expect(drills).toMatchObject([{ passed: true, revision, keys: 1, confirmedBy: 'rows' }]);
     const live = ['live', ...owner(), '--endpoints', cluster.endpoints.join(',')];
     for (const words of [
@@ -192,7 +199,7 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
   });
 
   it('are counted by `restore-points` under a prefix, including short-lived keys', async () => {
-    const [, changeLogRange, ...others] = await program.json<readonly object[]>([
+    const [, changeLogRange, ...others] = await program.runAndParseJson<readonly object[]>([
       'moments',
       '/app/',
       ...owner(),
@@ -213,7 +220,13 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
 
   it('are listed by `log` with their times, and with a command to restore a deleted key', async () => {
     const log = (key: string) =>
-      program.json<readonly Record<string, unknown>[]>(['log', key, ...owner(), '--cluster', 'prod']);
+      program.runAndParseJson<readonly Record<string, unknown>[]>([
+        'log',
+        key,
+        ...owner(),
+        '--cluster',
+        'prod',
+      ]);
     const changeLogPoints = written.map(({ revision, at }) => ({
       revision,
       snapshot: first.snapshot,

@@ -30,12 +30,12 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
   beforeAll(async () => {
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-file-'));
     program = await buildProgram();
-    await program.json(['init', at('store'), '--generate-identity', at('me.key')]);
+    await program.runAndParseJson(['init', at('store'), '--generate-identity', at('me.key')]);
     const cluster = await EtcdCluster.start({ members: 3 });
     try {
       const { endpoints } = cluster;
       const backup = async (): Promise<SnapshotDocument> =>
-        program.json<SnapshotDocument>([
+        program.runAndParseJson<SnapshotDocument>([
           ...['backup', '--store', at('store'), '--identity-file', at('me.key')],
           ...['--cluster', 'prod', '--endpoints', endpoints.join(',')],
         ]);
@@ -53,7 +53,7 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
     }
   });
   afterAll(() => {
-    program.remove();
+    program.removeTemporaryBuild();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -63,7 +63,7 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
   ];
 
   it('prints a working etcdutl command for each member, with the same token and bump', async () => {
-    const { next, bumpRevision } = await program.json<Restored>(restore('plain.db'));
+    const { next, bumpRevision } = await program.runAndParseJson<Restored>(restore('plain.db'));
     const [how, ...commands] = next;
     expect(bumpRevision).toBe(0);
     expect(how).toMatch(/from this same file, with the same token and the same bump/);
@@ -78,19 +78,19 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
       expect(await runProcess('/bin/sh', ['-c', here], { env })).toMatchObject({ code: 0 });
       expect(readdirSync(at(`member-${i}`))).toEqual(['member']);
     }
-    const again = await program.json<Restored>(restore('again.db'));
+    const again = await program.runAndParseJson<Restored>(restore('again.db'));
     expect(again.next[1]).not.toContain(tokens[0]!);
   });
 
   it('bumps the revision in the file on request, and then not again in the command', async () => {
-    const bumped = await program.json<Restored>(restore('bumped.db', '--bump-revision', '5000'));
+    const bumped = await program.runAndParseJson<Restored>(restore('bumped.db', '--bump-revision', '5000'));
     expect(bumped).toMatchObject({ bumpRevision: 5000, restoredRevision: bumped.revision + 5000 });
     expect(bumped.next[0]).toMatch(/already includes the bump by 5,000/);
     expect(bumped.next[1]).not.toContain('--bump-revision');
     const { stdout } = await run(tools.etcdutl!, ['snapshot', 'status', at('bumped.db'), '-w', 'json']);
     expect(JSON.parse(stdout)).toMatchObject({ hash: bumped.statusHash, revision: bumped.restoredRevision });
 
-    const marked = await program.json<Restored>(restore('marked.db', '--mark-compacted'));
+    const marked = await program.runAndParseJson<Restored>(restore('marked.db', '--mark-compacted'));
     expect(marked.bumpRevision).toBe(1_000_000_000);
     const without = await program.run(restore('without.db', '--bump-revision', '0'));
     expect(without).toMatchObject({ code: 0, stdout: expect.not.stringContaining('bump') as string });
@@ -123,7 +123,7 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
 
   it('`restore-points` lists the restore points with working commands', async () => {
     const restorePointsCommand = ['moments', '--store', at('store'), '--identity-file', at('me.key')];
-    const all = await program.json(restorePointsCommand);
+    const all = await program.runAndParseJson(restorePointsCommand);
     expect(all).toMatchObject([
       { from: 1, to: first.revision, beginsAfter: null, ends: first.time },
       { from: first.revision + 3, to: last.revision, beginsAfter: first.time, ends: last.time },
@@ -131,7 +131,11 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
     expect((await program.run(restorePointsCommand)).stdout).toMatch(/^CLUSTER .*\nprod .*\nprod /);
 
     // The first snapshot's time is just after its last revision.
-    const [found] = await program.json<JsonOutput[]>([...restorePointsCommand, '--at', first.time]);
+    const [found] = await program.runAndParseJson<JsonOutput[]>([
+      ...restorePointsCommand,
+      '--at',
+      first.time,
+    ]);
     expect(found).toMatchObject({
       before: { snapshot: first.snapshot, revision: first.revision },
       after: { snapshot: last.snapshot, from: first.revision + 3, to: last.revision },
@@ -142,13 +146,23 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
     // The suggested command finds the deletion.
     const { stdout } = await program.run([...restorePointsCommand, '--at', first.time]);
     const advised = /etcd-kloset (get .* --all-versions)/.exec(stdout)![1]!.replace('KEY', DELETED);
-    const versions = await program.json<object[]>([...advised.split(' '), ...restorePointsCommand.slice(1)]);
+    const versions = await program.runAndParseJson<object[]>([
+      ...advised.split(' '),
+      ...restorePointsCommand.slice(1),
+    ]);
     expect(versions.at(-1)).toMatchObject({ revision: last.revision, deleted: true });
 
     const wanted = String(last.revision - 1);
-    const [holder] = await program.json<JsonOutput[]>([...restorePointsCommand, '--revision', wanted]);
+    const [holder] = await program.runAndParseJson<JsonOutput[]>([
+      ...restorePointsCommand,
+      '--revision',
+      wanted,
+    ]);
     const words = holder!.command.replace('snapshot.db', at('told.db')).split(' ').slice(1);
-    expect(await program.json(words)).toMatchObject({ snapshot: last.snapshot, revision: last.revision - 1 });
+    expect(await program.runAndParseJson(words)).toMatchObject({
+      snapshot: last.snapshot,
+      revision: last.revision - 1,
+    });
     const lost = await program.run([...restorePointsCommand, '--revision', String(first.revision + 1)]);
     expect(lost).toMatchObject({ code: 1, stdout: '' });
     expect(lost.stderr).toContain(

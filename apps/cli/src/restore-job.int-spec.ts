@@ -50,7 +50,7 @@ await describeWith(requireEtcd(), 'restore-job', (tools) => {
   afterAll(async () => {
     api.closeAllConnections();
     api.close();
-    program.remove();
+    program.removeTemporaryBuild();
     await shared.stop();
   });
 
@@ -202,7 +202,7 @@ await describeWith(requireEtcd(), 'restore-job', (tools) => {
     });
 
     it('fails if a member is missing, or belongs to another cluster', async () => {
-      const member = cluster.members[((await cluster.leader())! + 1) % 3]!;
+      const member = cluster.members[((await cluster.waitForLeaderIndex())! + 1) % 3]!;
       await member.kill();
       expect(await verify(0)).toMatch(/^FAILED .*cannot be verified/s);
       await member.removeData();

@@ -1,11 +1,11 @@
 import { type Readable } from 'node:stream';
 import { createInterface } from 'node:readline/promises';
-import { printable } from '@etcd-kloset/errors';
+import { escapeForTerminal } from '@etcd-kloset/errors';
 import { type Command } from 'commander';
 import { allCommands, getFailureExitCode } from './commands/all-commands.ts';
 import { type CommandDefinition, type CommandOutcome } from './commands/command.ts';
 import { Interrupted } from './interrupted-error.ts';
-import { type Options, toVariableName } from './options/option.ts';
+import { type Options, toEnvVariableName } from './options/option.ts';
 import {
   listBooleanFlags,
   type Environment,
@@ -78,7 +78,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
           runInnerCommand(inner, { stdout, stderr, environment, signal: innerSignal }),
       });
     } finally {
-      report.end();
+      report.endProgress();
     }
   };
   const program = buildProgram(runAction, output, words);
@@ -123,7 +123,7 @@ async function addHostVariablesIfNoStoreGiven(
   environment: Environment,
 ): Promise<Environment> {
   const isStoreSpecified =
-    parsedCommand.getOptionValue('store') !== undefined || Boolean(environment[toVariableName('store')]);
+    parsedCommand.getOptionValue('store') !== undefined || Boolean(environment[toEnvVariableName('store')]);
   if (options['store']?.required !== true || isStoreSpecified) return environment;
   const variables = await (await import('./host/host-configuration.ts')).readHostVariables(environment);
   // Copy the variables to `process.env`, because the storage and HTTP libraries read their credentials and proxies from there.
@@ -158,7 +158,7 @@ function createPrompt({ stdin, stderr, signal }: Host): ((question: string) => P
     // readline intercepts ^C during a prompt, so the signal is raised again.
     terminal.once('SIGINT', () => process.kill(process.pid, 'SIGINT'));
     try {
-      return await Promise.race([terminal.question(printable(question), { signal }), endOfInput]);
+      return await Promise.race([terminal.question(escapeForTerminal(question), { signal }), endOfInput]);
     } finally {
       terminal.close();
     }
@@ -167,7 +167,7 @@ function createPrompt({ stdin, stderr, signal }: Host): ((question: string) => P
 
 /** Whether errors must be printed as JSON. This must also work for a command line that cannot be parsed. */
 export function wantsJson(words: readonly string[], environment: Environment): boolean {
-  return words.includes('--json') || /^(1|true|yes|on)$/i.test(environment[toVariableName('json')] ?? '');
+  return words.includes('--json') || /^(1|true|yes|on)$/i.test(environment[toEnvVariableName('json')] ?? '');
 }
 
 /** Returns the leading words that name a command. */

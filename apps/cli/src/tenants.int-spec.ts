@@ -68,9 +68,9 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
   beforeAll(async () => {
     folder = mkdtempSync(path.join(tmpdir(), 'cli-tenants-'));
     [program, cluster] = await Promise.all([buildProgram(), EtcdCluster.start()]);
-    etcd = await cluster.client();
+    etcd = await cluster.createClient();
     const identity = path.join(folder, 'me.key');
-    await program.json(['init', path.join(folder, 'store'), '--generate-identity', identity]);
+    await program.runAndParseJson(['init', path.join(folder, 'store'), '--generate-identity', identity]);
     owner = ['--store', path.join(folder, 'store'), '--key-file', identity, '--cluster', 'shared'];
     live = [...owner, '--endpoints', cluster.endpoints.join(',')];
     await cluster.etcdctl(['user', 'add', 'tenant-b', '--new-user-password', 'secret of b']);
@@ -79,11 +79,11 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
     ({ revision } = await etcd.range('/'));
     await etcd.delete(keyFor(A, 0), keyFor(A, KEYS / 2));
     await putMany(A, 'bad', [KEYS / 2, KEYS + 500]);
-    await program.json(['backup', ...live]);
+    await program.runAndParseJson(['backup', ...live]);
   });
   afterAll(async () => {
     await stopWriting();
-    program.remove();
+    program.removeTemporaryBuild();
     await cluster.stop();
     rmSync(folder, { recursive: true, force: true });
   });
@@ -91,7 +91,7 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
   it('is restored at a revision as a separate cluster', async () => {
     const file = path.join(folder, 'tenant-a.db');
     const wanted = ['latest', '--prefix', A, '--revision', `${revision}`];
-    expect(await program.json(['restore', ...wanted, ...owner, '--output', file])).toMatchObject({
+    expect(await program.runAndParseJson(['restore', ...wanted, ...owner, '--output', file])).toMatchObject({
       prefix: A,
       keys: KEYS,
       restoredRevision: Number(revision),
@@ -109,7 +109,7 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
   });
 
   it('has its own list of changes in `restore-points`', async () => {
-    const [change, ...others] = await program.json<readonly Record<string, unknown>[]>([
+    const [change, ...others] = await program.runAndParseJson<readonly Record<string, unknown>[]>([
       'moments',
       A,
       ...owner,
@@ -122,9 +122,9 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
 
   it('is not confused with a tenant whose name starts the same way', async () => {
     const ls = async (...words: readonly string[]): Promise<readonly string[]> =>
-      (await program.json<readonly Record<string, string>[]>(['ls', 'latest', ...words, ...owner])).map(
-        ({ prefix, key }) => (prefix ?? key)!,
-      );
+      (
+        await program.runAndParseJson<readonly Record<string, string>[]>(['ls', 'latest', ...words, ...owner])
+      ).map(({ prefix, key }) => (prefix ?? key)!);
     expect(await ls('--prefix', '/tenant-a')).toEqual([A, B]);
     const own = await ls('/tenant-a');
     expect(own.filter((key) => !key.startsWith(A))).toEqual([]);
@@ -145,7 +145,7 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
     const ended = program.run(['write-back', 'latest', ...all, ...through], {
       onStart: (started) => (child = started),
       onStderr: (text) => {
-        if (text.includes('backing the cluster up')) proxy.slow({ delayMs: 5 });
+        if (text.includes('backing the cluster up')) proxy.setLinkSpeed({ delayMs: 5 });
       },
     });
     // Deleted keys are recreated last.
@@ -153,7 +153,7 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
     while (!(await isBegun())) await sleep(5);
     child!.kill('SIGINT');
     const { code, stderr } = await ended;
-    proxy.slow({ delayMs: 0 });
+    proxy.setLinkSpeed({ delayMs: 0 });
     expect(code).toBe(130);
     expect(await keysBelow(etcd, A)).not.toEqual(past);
 
@@ -172,7 +172,7 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
     expect(await keysBelow(etcd, A)).toEqual([...expected.values()]);
 
     // A new write-back without --resume overwrites those keys too.
-    await program.json(['write-back', 'latest', ...all, ...live]);
+    await program.runAndParseJson(['write-back', 'latest', ...all, ...live]);
     expect(await keysBelow(etcd, A)).toEqual(past);
   });
 

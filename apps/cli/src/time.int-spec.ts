@@ -19,7 +19,7 @@ await describeWith(requireEtcd(), '--time', () => {
     ...['--store', path.join(folder, 'store'), '--identity-file', path.join(folder, 'me.key')],
   ];
   const backup = (): Promise<SnapshotDocument> =>
-    program.json<SnapshotDocument>([
+    program.runAndParseJson<SnapshotDocument>([
       ...['backup', ...owner(), '--cluster', 'prod', '--endpoints', cluster.endpoints.join(',')],
     ]);
   const put = (key: string, value: string) => cluster.etcdctl(['put', key, value]);
@@ -42,7 +42,7 @@ await describeWith(requireEtcd(), '--time', () => {
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-time-'));
     program = await buildProgram();
     cluster = await EtcdCluster.start();
-    await program.json([
+    await program.runAndParseJson([
       'init',
       path.join(folder, 'store'),
       '--generate-identity',
@@ -57,7 +57,7 @@ await describeWith(requireEtcd(), '--time', () => {
   });
   afterAll(async () => {
     await cluster.stop();
-    program.remove();
+    program.removeTemporaryBuild();
     rmSync(folder, { recursive: true, force: true });
   });
 

@@ -9,7 +9,7 @@ import {
   describeWith,
   type EtcdClient,
   EtcdCluster,
-  fillKube,
+  fillEtcdWithKubeObjects,
   requireEtcd,
   TcpProxy,
 } from '@etcd-kloset/testing';
@@ -41,16 +41,16 @@ await describeWith(requireEtcd(), 'write-back', () => {
   beforeAll(async () => {
     folder = mkdtempSync(path.join(tmpdir(), 'cli-write-back-'));
     [program, cluster] = await Promise.all([buildProgram(), EtcdCluster.start()]);
-    etcd = await cluster.client();
+    etcd = await cluster.createClient();
     const identity = path.join(folder, 'me.key');
-    await program.json(['init', path.join(folder, 'store'), '--generate-identity', identity]);
+    await program.runAndParseJson(['init', path.join(folder, 'store'), '--generate-identity', identity]);
     store = ['--store', path.join(folder, 'store'), '--identity-file', identity, '--cluster', 'prod'];
     to = [...store, '--endpoints', cluster.endpoints.join(',')];
     for (const key of ['app/gone', 'app/other', 'app/same', 'apple']) await etcd.put(key, 'then');
     await etcd.put('-dash', 'then');
     await etcd.put('lock/me', 'then', await etcd.grantLease(4321));
-    await fillKube(etcd, { scale: 0.001 });
-    before = (await program.json<{ snapshot: string }>(['backup', ...to])).snapshot;
+    await fillEtcdWithKubeObjects(etcd, { scale: 0.001 });
+    before = (await program.runAndParseJson<{ snapshot: string }>(['backup', ...to])).snapshot;
     await etcd.put('app/other', 'now');
     await etcd.put('app/new\n\u001b[31m', 'now');
     await etcd.delete('app/gone');
@@ -59,7 +59,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
     await etcd.delete('-dash');
   });
   afterAll(async () => {
-    program.remove();
+    program.removeTemporaryBuild();
     await cluster.stop();
     rmSync(folder, { recursive: true, force: true });
   });
@@ -69,7 +69,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
     return Object.fromEntries(kvs.map(({ key, value }) => [key.toString(), value.toString()]));
   }
   const NOW = { 'app/new\n\u001b[31m': 'now', 'app/other': 'now', 'app/same': 'then' };
-  const snapshotsNow = async (): Promise<unknown[]> => program.json(['snapshots', ...store]);
+  const snapshotsNow = async (): Promise<unknown[]> => program.runAndParseJson(['snapshots', ...store]);
 
   it('shows its plan, and writes nothing without confirmation', async () => {
     const asked = await program.run(['write-back', before, 'app', ...to]);
@@ -92,7 +92,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
   });
 
   it('takes a backup before writing, and its undo command restores the previous state', async () => {
-    const careful = await program.json<Written>(['write-back', before, 'app', '--yes', ...to]);
+    const careful = await program.runAndParseJson<Written>(['write-back', before, 'app', '--yes', ...to]);
     expect(careful).toMatchObject({
       writes: [{ key: 'app/gone', change: 'make', outcome: 'written' }],
       left: [{ wasThere: false }, { key: 'app/other', wasThere: true }],
@@ -102,7 +102,14 @@ await describeWith(requireEtcd(), 'write-back', () => {
     expect(await values()).toEqual({ ...NOW, 'app/gone': 'then' });
 
     const all = ['--overwrite', '--delete-extra', '--yes'];
-    const whole = await program.json<Written>(['write-back', before, '--prefix', 'ap', ...all, ...to]);
+    const whole = await program.runAndParseJson<Written>([
+      'write-back',
+      before,
+      '--prefix',
+      'ap',
+      ...all,
+      ...to,
+    ]);
     expect(whole.writes.map(({ change }) => change).sort()).toEqual(['delete', 'make', 'overwrite']);
     expect(await values()).toEqual({
       'app/gone': 'then',
@@ -114,7 +121,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
     for (const { undo } of [whole, careful]) {
       // Split the command as a shell would.
       const words = [...undo!.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain!);
-      await program.json([...words.slice(1), '--yes']);
+      await program.runAndParseJson([...words.slice(1), '--yes']);
     }
     expect(await values()).toEqual(NOW);
     const latest = await program.run(['write-back', 'latest', 'app', '--overwrite', '--yes', ...to]);
@@ -128,10 +135,17 @@ await describeWith(requireEtcd(), 'write-back', () => {
 
   it('drops the former flag names from the undo command like the current ones', async () => {
     const former = ['--delete-others', '--into-cluster', 'prod', '--store-patience', '9s'];
-    const { undo } = await program.json<Written>(['write-back', before, 'apple', '--yes', ...former, ...to]);
+    const { undo } = await program.runAndParseJson<Written>([
+      'write-back',
+      before,
+      'apple',
+      '--yes',
+      ...former,
+      ...to,
+    ]);
     expect(undo).toContain(' --store-patience 9s ');
     expect(undo).not.toMatch(/--delete-others|--into-cluster/);
-    await program.json([...undo!.split(' ').slice(1), '--yes']);
+    await program.runAndParseJson([...undo!.split(' ').slice(1), '--yes']);
     expect(await values()).toEqual(NOW);
   });
 
@@ -168,7 +182,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
     const skipped = await program.run([...words, '--yes']);
     expect(skipped.code).toBe(0);
     expect(skipped.stdout).toMatch(/^skip +lock\/me [^]*^1 key with a lease skipped/m);
-    expect(await program.json([...words, '--dry-run'])).toMatchObject({
+    expect(await program.runAndParseJson([...words, '--dry-run'])).toMatchObject({
       writes: [],
       skippedLeased: [{ key: 'lock/me' }],
     });
@@ -193,7 +207,9 @@ await describeWith(requireEtcd(), 'write-back', () => {
     await etcd.put('app/same', 'mistake', lease);
     const words = ['write-back', before, 'app/same', 'app/other', ...to, '--overwrite', '--dry-run'];
     const { stdout } = await program.run(words);
-    const { writes } = await program.json<{ writes: { key: string; keepsLease?: string }[] }>(words);
+    const { writes } = await program.runAndParseJson<{ writes: { key: string; keepsLease?: string }[] }>(
+      words,
+    );
     await etcd.put('app/same', 'then');
     expect(stdout).toContain(
       '1 key will keep a lease that was attached after the snapshot:\n  app/same\netcd deletes',
@@ -215,7 +231,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
     expect(refused.code).toBe(1);
     expect(refused.stderr).toMatch(new RegExp(`get ${before} ${key} --manifest .*\\| kubectl apply -f -`));
     expect((await etcd.range(key)).kvs).toEqual([]);
-    await program.json(['write-back', before, key, '--yes', '--bypass-api-server', ...to]);
+    await program.runAndParseJson(['write-back', before, key, '--yes', '--bypass-api-server', ...to]);
     expect((await etcd.range(key)).kvs[0]!.value).toEqual(kvs[0]!.value);
   });
 
@@ -223,7 +239,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
     const keys = Array.from({ length: 640 }, (_, at) => `many/${at}`);
     for (let at = 0; at < keys.length; at += 128)
       await etcd.txn(keys.slice(at, at + 128).map((key) => ({ key, value: 'then' })));
-    many = (await program.json<{ snapshot: string }>(['backup', ...to])).snapshot;
+    many = (await program.runAndParseJson<{ snapshot: string }>(['backup', ...to])).snapshot;
     await etcd.delete('many/', 'many0');
     const count = async (): Promise<number> =>
       (await etcd.range('many/', { rangeEnd: 'many0', countOnly: true })).count;
@@ -235,7 +251,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
     const ended = program.run([...words, '--endpoints', `127.0.0.1:${proxy.port}`], {
       onStart: (started) => (child = started),
       onStderr: (text) => {
-        if (text.includes('backing the cluster up')) proxy.slow({ delayMs: 10 });
+        if (text.includes('backing the cluster up')) proxy.setLinkSpeed({ delayMs: 10 });
       },
     });
     while ((await count()) === 0) await sleep(5);
@@ -255,7 +271,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
       code: 1,
       stderr: expect.stringContaining(`${many} is not the verified backup of a write-back`) as string,
     });
-    await program.json(['write-back', many, 'many', '--yes', ...to]);
+    await program.runAndParseJson(['write-back', many, 'many', '--yes', ...to]);
     expect(await count()).toBe(keys.length);
   });
 
@@ -272,9 +288,12 @@ await describeWith(requireEtcd(), 'write-back', () => {
     const alone = await program.run(['write-back', many, 'many', ...changes]);
     expect(alone.stderr).toContain('use many/ for the keys under it');
     // The same revision, selected through a later snapshot.
-    const all = await program.json<{ snapshot: string; revision: number }[]>(['snapshots', ...store]);
+    const all = await program.runAndParseJson<{ snapshot: string; revision: number }[]>([
+      'snapshots',
+      ...store,
+    ]);
     const { revision } = all.find(({ snapshot }) => snapshot === many)!;
-    const later = await program.json<{ snapshot: string }>(['backup', ...to]);
+    const later = await program.runAndParseJson<{ snapshot: string }>(['backup', ...to]);
     const pointArguments = [later.snapshot, 'many/', '--revision', String(revision)];
     const begun = await program.run(['write-back', ...pointArguments, ...changes]);
     expect(begun.stderr).toContain('If that was interrupted, add --resume');

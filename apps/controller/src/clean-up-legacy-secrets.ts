@@ -12,14 +12,14 @@ import { readSecret, buildSecretPath } from './secrets/read-secrets.ts';
  */
 export class LegacySecrets {
   readonly #kube: Pick<KubeClient, 'find' | 'replace'>;
-  readonly #api: Pick<KlosetApi, 'clusters'>;
+  readonly #api: Pick<KlosetApi, 'listClustersWithLabels'>;
   readonly #namespace: string;
   readonly #names: readonly string[];
-  #migrated: ReadonlySet<string> = new Set();
+  #migratedClusters: ReadonlySet<string> = new Set();
 
   constructor(
     kube: Pick<KubeClient, 'find' | 'replace'>,
-    api: Pick<KlosetApi, 'clusters'>,
+    api: Pick<KlosetApi, 'listClustersWithLabels'>,
     namespace: string,
     names: readonly string[],
   ) {
@@ -29,14 +29,14 @@ export class LegacySecrets {
     this.#names = names;
   }
 
-  async round(): Promise<void> {
-    const previouslyMigrated = this.#migrated;
-    const views = await this.#api.clusters(DECLARED);
-    this.#migrated = new Set(
-      views.flatMap(({ name, credentialsTag }) => (credentialsTag === undefined ? [] : name)),
+  async removeMigratedEntries(): Promise<void> {
+    const previouslyMigrated = this.#migratedClusters;
+    const registeredClusters = await this.#api.listClustersWithLabels(DECLARED);
+    this.#migratedClusters = new Set(
+      registeredClusters.flatMap(({ name, credentialsTag }) => (credentialsTag === undefined ? [] : name)),
     );
     const isObsolete = (cluster: string): boolean =>
-      previouslyMigrated.has(cluster) && this.#migrated.has(cluster);
+      previouslyMigrated.has(cluster) && this.#migratedClusters.has(cluster);
     for (const name of this.#names) {
       const secret = await readSecret(this.#kube, this.#namespace, name);
       const entries = Object.entries(secret?.data ?? {});

@@ -17,12 +17,12 @@ export interface ManagementCluster {
    * Returns the ID that the cluster had when it was first reached.
    * @throws ControllerError if the cluster is unreachable now
    */
-  identify(): Promise<string>;
+  pingAndGetFirstSeenId(): Promise<string>;
   /**
-   * Returns the cluster's current ID. It differs from the ID that `identify` returns if another cluster now answers at
+   * Returns the cluster's current ID. It differs from the ID that `pingAndGetFirstSeenId` returns if another cluster now answers at
    * the same address.
    */
-  identifyNow(): Promise<string>;
+  fetchCurrentId(): Promise<string>;
   readonly targets: WatchedObjects<BackupTarget>;
   readonly runs: WatchedObjects<BackupRun>;
   stop(): Promise<void>;
@@ -31,13 +31,13 @@ export interface ManagementCluster {
 interface ManagementOptions {
   readonly name: string | undefined;
   readonly log: Logger;
-  readonly onTargets: () => void;
-  readonly onRuns: () => void;
+  readonly onTargetsChanged: () => void;
+  readonly onRunsChanged: () => void;
 }
 
 export function watchManagementCluster(
   kube: KubeClient,
-  { name, log, onTargets, onRuns }: ManagementOptions,
+  { name, log, onTargetsChanged, onRunsChanged }: ManagementOptions,
 ): ManagementCluster {
   let warnedAt = -Infinity;
   const onError = (error: unknown): void => {
@@ -56,16 +56,16 @@ export function watchManagementCluster(
     plural: 'backuptargets' | 'backupruns',
     onChange: () => void,
   ): WatchedObjects<Item> => watchObjects<Item>(kube, buildResourcePath(plural), { onChange, onError });
-  const targets = watchResource<BackupTarget>('backuptargets', onTargets);
-  const runs = watchResource<BackupRun>('backupruns', onRuns);
+  const targets = watchResource<BackupTarget>('backuptargets', onTargetsChanged);
+  const runs = watchResource<BackupRun>('backupruns', onRunsChanged);
   return {
     name,
     kube,
-    async identify() {
+    async pingAndGetFirstSeenId() {
       const currentClusterId = await fetchClusterId();
       return (firstClusterId ??= currentClusterId);
     },
-    identifyNow: fetchClusterId,
+    fetchCurrentId: fetchClusterId,
     targets,
     runs,
     async stop() {

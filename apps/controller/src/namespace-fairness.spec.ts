@@ -10,7 +10,7 @@ describe('fairness between namespaces', () => {
   it('gives each namespace its own budget, which refills up to its limit', () => {
     const budget = new NamespaceBudget(() => 2);
     const take = (namespace: string, now: number): boolean[] =>
-      [1, 2, 3].map(() => budget.take(namespace, now));
+      [1, 2, 3].map(() => budget.tryTakeToken(namespace, now));
     expect(take('a', 0)).toEqual([true, true, false]);
     expect(take('b', 0)).toEqual([true, true, false]);
     expect(take('a', 30_000)).toEqual([true, false, false]);

@@ -16,25 +16,28 @@ const MINUTE_MS = 60_000;
  * namespaces share the controller's time and the rate limit of its API key.
  */
 export class NamespaceBudget {
-  readonly #perMinute: (namespace: string) => number;
+  readonly #getTokensPerMinute: (namespace: string) => number;
   readonly #buckets = new Map<string, { readonly tokens: number; readonly at: number }>();
 
   constructor(perMinute: (namespace: string) => number) {
-    this.#perMinute = perMinute;
+    this.#getTokensPerMinute = perMinute;
   }
 
   /** @returns false if the namespace must wait */
-  take(namespace: string, now = performance.now()): boolean {
-    const limit = this.#perMinute(namespace);
-    const { tokens, at: updatedAt } = this.#buckets.get(namespace) ?? { tokens: limit, at: now };
-    const availableTokens = Math.min(limit, tokens + ((now - updatedAt) / MINUTE_MS) * limit);
+  tryTakeToken(namespace: string, now = performance.now()): boolean {
+    const tokensPerMinute = this.#getTokensPerMinute(namespace);
+    const { tokens, at: updatedAt } = this.#buckets.get(namespace) ?? { tokens: tokensPerMinute, at: now };
+    const availableTokens = Math.min(
+      tokensPerMinute,
+      tokens + ((now - updatedAt) / MINUTE_MS) * tokensPerMinute,
+    );
     if (availableTokens < 1) return false;
     this.#buckets.set(namespace, { tokens: availableTokens - 1, at: now });
     return true;
   }
 
   /** Forgets the namespaces whose budget is full again. */
-  prune(now = performance.now()): void {
+  dropRefilledBuckets(now = performance.now()): void {
     for (const [namespace, { at: updatedAt }] of this.#buckets)
       if (now - updatedAt > MINUTE_MS) this.#buckets.delete(namespace);
   }

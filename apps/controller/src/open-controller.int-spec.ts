@@ -73,7 +73,7 @@ describe('a controller with several management clusters', () => {
       while (connected() !== names) await sleep(20);
     };
     await untilConnected('home');
-    expect(await health.ready()).toMatchObject({ status: 'ok' });
+    expect(await health.checkReadiness()).toMatchObject({ status: 'ok' });
     const target = buildResourcePath('backuptargets', { namespace: 'shop', name: 'web' });
     kube.put(target, { spec: { store: 'main', endpoints: [] } });
     while (kube.get(target)?.status === undefined) await sleep(20);

@@ -89,10 +89,10 @@ export function openController({
     config.secrets.length === 0
       ? undefined
       : new LegacySecrets(homeClient, api, config.namespace ?? readPodNamespace(), config.secrets);
-  const cleanup =
+  const legacySecretsLoop =
     legacySecrets &&
     startBackgroundLoop({ name: 'legacy secrets', log, everyMs: LEGACY_SECRETS_INTERVAL_MS }, () =>
-      legacySecrets.round(),
+      legacySecrets.removeMigratedEntries(),
     );
   const runningLoops = createManagementClients(config, homeClient).map(([name, kube]) =>
     startReconcileLoops({ name, kube, config, api, apiKey, log }),
@@ -102,17 +102,17 @@ export function openController({
       return runningLoops.map((each) => each.state());
     },
     get counts() {
-      const sumCounts = (state: keyof TargetReconciler['counts']): number =>
+      const countTargetsInState = (state: keyof TargetReconciler['counts']): number =>
         this.managements.reduce((total, { counts }) => total + counts[state], 0);
-      return { ready: sumCounts('ready'), 'not-ready': sumCounts('not-ready') };
+      return { ready: countTargetsInState('ready'), 'not-ready': countTargetsInState('not-ready') };
     },
     async close() {
-      await Promise.all([cleanup?.stop(), ...runningLoops.map((each) => each.stop())]);
+      await Promise.all([legacySecretsLoop?.stop(), ...runningLoops.map((each) => each.stop())]);
       await homeClient.close();
     },
   };
   // One working management cluster makes the controller ready. Metrics and logs report the others.
-  health.readiness(
+  health.registerReadinessCheck(
     'targets',
     () => {
       const failures = controller.managements.flatMap(({ failure }) => failure ?? []);
@@ -156,8 +156,13 @@ function startReconcileLoops({
       discoveryLoop.wake();
     }
   };
-  const management = watchManagementCluster(kube, { name, log, onTargets, onRuns: () => runLoop.wake() });
-  const restores = config.restores.enabled
+  const management = watchManagementCluster(kube, {
+    name,
+    log,
+    onTargetsChanged: onTargets,
+    onRunsChanged: () => runLoop.wake(),
+  });
+  const restoreReconciler = config.restores.enabled
     ? startRestoreReconciler({ config, api, kube, management: name }, log, () => targetLoop.wake())
     : undefined;
   const targetReconciler = new TargetReconciler({
@@ -167,12 +172,12 @@ function startReconcileLoops({
     digestKey: apiKey,
     log,
     wake: () => targetLoop.wake(),
-    listPausedClusters: () => (restores === undefined ? [] : restores.listPausedClusters()),
+    listPausedClusters: () => (restoreReconciler === undefined ? [] : restoreReconciler.listPausedClusters()),
   });
   const runReconciler = new RunReconciler(
     api,
     management,
-    (cluster) => restores?.listPausedClusters()?.includes(cluster) === true,
+    (cluster) => restoreReconciler?.listPausedClusters()?.includes(cluster) === true,
     config.rules,
   );
   const discovery = new Discovery(management, config.discover, log);
@@ -180,7 +185,7 @@ function startReconcileLoops({
   let failure: Error | undefined = notReconciledError;
   const targetLoop = startBackgroundLoop(buildTaskOptions('targets', TARGETS_INTERVAL_MS), async (signal) => {
     try {
-      await targetReconciler.round();
+      await targetReconciler.reconcileAll();
       failure = targetReconciler.isConnected ? undefined : notReconciledError;
     } catch (error) {
       failure = error instanceof Error ? error : new Error(String(error));
@@ -194,10 +199,10 @@ function startReconcileLoops({
     }
   });
   const runLoop = startBackgroundLoop(buildTaskOptions('runs', RUNS_INTERVAL_MS), () =>
-    runReconciler.round(),
+    runReconciler.reconcileAll(),
   );
   const discoveryLoop = startBackgroundLoop(buildTaskOptions('discovery', DISCOVERY_INTERVAL_MS), () =>
-    discovery.round(),
+    discovery.discoverAndApplyTargets(),
   );
   return {
     state: () => ({
@@ -208,7 +213,7 @@ function startReconcileLoops({
       skipped: discovery.skipped,
     }),
     async stop() {
-      await Promise.all([targetLoop.stop(), runLoop.stop(), discoveryLoop.stop(), restores?.stop()]);
+      await Promise.all([targetLoop.stop(), runLoop.stop(), discoveryLoop.stop(), restoreReconciler?.stop()]);
       await management.stop();
     },
   };

@@ -39,10 +39,10 @@ export async function run(argv: readonly string[], env: NodeJS.ProcessEnv): Prom
   }
   const log = createLogger({ service: SERVICE, level: config.log.level });
   const telemetry = await startTelemetry(SERVICE, env, log);
-  const stop = createShutdownController(config.limits.drain);
-  installSignalAndCrashHandlers({ log, stop, config });
+  const shutdownController = createShutdownController(config.limits.drain);
+  installSignalAndCrashHandlers({ log, stop: shutdownController, config });
   const health = createHealthRegistry();
-  const ops = await startOpsServer({ service: SERVICE, health, telemetry, log, listen: config.ops });
+  const opsServer = await startOpsServer({ service: SERVICE, health, telemetry, log, listen: config.ops });
   const controller = openController({ config, log, health });
   telemetry.metrics.declaredClusters.observe(() =>
     Object.entries(controller.counts).map(([state, value]) => ({ value, labels: { state } })),
@@ -58,9 +58,9 @@ export async function run(argv: readonly string[], env: NodeJS.ProcessEnv): Prom
   );
   telemetry.metrics.discoverySkipped.observe(createManagementClusterGauge(({ skipped }) => skipped.length));
   log.info('Started.', { configuration: config.file ?? 'none', api: config.controller.apiUrl });
-  await waitForAbort(stop.asked);
+  await waitForAbort(shutdownController.asked);
   await controller.close();
-  await ops.close();
+  await opsServer.close();
   await telemetry.shutdown();
   log.info('Ended.');
 }

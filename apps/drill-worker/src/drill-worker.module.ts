@@ -1,4 +1,4 @@
-import { type Boot, bootModule } from '@etcd-kloset/platform';
+import { type Boot, createBootModule } from '@etcd-kloset/platform';
 import { type DynamicModule, Module } from '@nestjs/common';
 import { DrillProcessor } from './drill.processor.ts';
 
@@ -7,5 +7,5 @@ import { DrillProcessor } from './drill.processor.ts';
 class DrillWorkerModule {}
 
 export function createDrillWorkerModule(boot: Boot): DynamicModule {
-  return { module: DrillWorkerModule, imports: [bootModule(boot)] };
+  return { module: DrillWorkerModule, imports: [createBootModule(boot)] };
 }

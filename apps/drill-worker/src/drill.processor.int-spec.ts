@@ -43,7 +43,7 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
     made = await newStore(storage, { recipient: identity.recipient });
     const cluster = await EtcdCluster.start({ version: '3.5' });
     try {
-      const client = await cluster.client();
+      const client = await cluster.createClient();
       await client.put('/a', 'before');
       await client.put('/a', 'b');
       backup = await backupCluster({
@@ -69,7 +69,7 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
     drilling.onApplicationBootstrap();
   });
   afterAll(async () => {
-    boot.stop.ask();
+    boot.stop.requestShutdown();
     await Promise.all(drilling.workers.map((worker) => worker.close()));
     await drilling.beforeApplicationShutdown();
     await boot.close();
@@ -99,12 +99,12 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
       recoveryMs: expect.any(Number) as number,
     });
     expect(
-      readdirSync(path.join(at('store'), 'clusters', made.ring.clusterIdOf('prod'), 'reports')),
+      readdirSync(path.join(at('store'), 'clusters', made.ring.getClusterId('prod'), 'reports')),
     ).toHaveLength(1);
   });
 
   it('recovers the last result from the store after Redis loses it', async () => {
-    const id = made.ring.clusterIdOf('prod');
+    const id = made.ring.getClusterId('prod');
     let last = (await lastRuns(boot.redis, 'main')).drills.get(id);
     while (last === undefined) {
       await new Promise((resolve) => setTimeout(resolve, 50));
@@ -124,7 +124,7 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
   });
 
   it('drills a requested restore point without counting it as a drill of the latest snapshot', async () => {
-    const id = made.ring.clusterIdOf('prod');
+    const id = made.ring.getClusterId('prod');
     const reports = (): string[] => readdirSync(path.join(at('store'), 'clusters', id, 'reports'));
     const before = [reports(), (await lastRuns(boot.redis, 'main')).drills];
     const restorePoint = { snapshot: backup.id, revision: backup.revision - 1 };
@@ -148,7 +148,7 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
   });
 
   it('reports a snapshot that cannot be restored', async () => {
-    const id = made.ring.clusterIdOf('prod');
+    const id = made.ring.getClusterId('prod');
     rmSync(path.join(at('store'), 'clusters', id, 'chunks'), { recursive: true });
     const queue = openQueue(boot.redis, drillsQueue('main'));
     for (;;) {

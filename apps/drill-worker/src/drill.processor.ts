@@ -40,7 +40,7 @@ export class DrillProcessor extends QueueProcessor {
     }
   }
 
-  protected start(): Worker[] {
+  protected startWorkers(): Worker[] {
     const { config, log, stop, stores } = this.boot;
     const storeNames = (config.workers.drill.stores ?? stores.names).filter((name) => {
       const { identityFile, passphraseFile } = stores.config(name);
@@ -65,7 +65,7 @@ export class DrillProcessor extends QueueProcessor {
         QUEUE_POLICIES.drills.concurrency,
         (job, _token, signal) => this.process(job, signal),
       );
-      for (const end of ['completed', 'failed'] as const) worker.on(end, () => scheduler.wake());
+      for (const eventName of ['completed', 'failed'] as const) worker.on(eventName, () => scheduler.wake());
       return worker;
     });
   }
@@ -80,7 +80,7 @@ export class DrillProcessor extends QueueProcessor {
     const activeStores = storeNames.filter((name) => !this.boot.stores.config(name).maintenance.paused);
     // One store that fails, or whose key file is missing, must not stop the drills of the others.
     const results = await Promise.allSettled(
-      activeStores.map((name) => queueNextDrill(this.boot, this.#queues.of(name), name)),
+      activeStores.map((name) => queueNextDrill(this.boot, this.#queues.getQueue(name), name)),
     );
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }

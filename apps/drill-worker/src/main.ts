@@ -1,4 +1,4 @@
-import { runWorkers } from '@etcd-kloset/platform';
+import { runWorkerService } from '@etcd-kloset/platform';
 import { createDrillWorkerModule } from './index.ts';
 
-await runWorkers('drill-worker', createDrillWorkerModule);
+await runWorkerService('drill-worker', createDrillWorkerModule);

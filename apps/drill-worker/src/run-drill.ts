@@ -28,31 +28,31 @@ import type { Boot } from '@etcd-kloset/platform';
 export async function drillCluster(
   { config, log, redis, stores }: Pick<Boot, 'config' | 'log' | 'redis' | 'stores'>,
   tools: DrillTools,
-  { store: storeName, folder, cluster: clusterNameInJob, moment }: DrillJob,
+  { store: storeName, folder, cluster: clusterNameInJob, moment: restorePoint }: DrillJob,
   signal: AbortSignal,
 ): Promise<DrillRun | undefined> {
   const { store, ring } = await stores.open(storeName, 'decrypt');
   const cluster = clusterById(store, ring, folder);
   const id =
-    moment?.snapshot ??
+    restorePoint?.snapshot ??
     (await findLatestEligibleSnapshot(cluster, await listClusterObjects(cluster, signal)))?.id;
   if (id === undefined) return undefined;
   const recordedName = await readClusterName(cluster, id);
   const eventFields = {
     cluster:
-      recordedName !== undefined && ring.clusterIdOf(recordedName) === folder
+      recordedName !== undefined && ring.getClusterId(recordedName) === folder
         ? recordedName
         : clusterNameInJob,
     store: storeName,
-    ...moment,
+    ...restorePoint,
   };
   const { probe } = config.workers.drill;
   const { spoolFolder } = config.limits;
   if (spoolFolder !== undefined) await mkdir(spoolFolder, { recursive: true, mode: 0o700 });
   const result = await drillSnapshot(cluster, id, {
     tools,
-    revision: moment?.revision,
-    record: moment === undefined,
+    revision: restorePoint?.revision,
+    record: restorePoint === undefined,
     temporaryFolder: spoolFolder,
     temporaryBytes: config.limits.spoolBytes,
     signal,
@@ -80,7 +80,7 @@ export async function drillCluster(
     });
     await emitEvent(redis, 'drill.failed', { ...eventFields, snapshot, error });
   }
-  if (moment === undefined) await recordDrill(redis, storeName, folder, run);
+  if (restorePoint === undefined) await recordDrill(redis, storeName, folder, run);
   return run;
 }
 

@@ -29,7 +29,7 @@ export async function queueNextDrill(
   const openedStore = await stores.open(name, 'decrypt');
   const { drills } = await lastRuns(redis, name);
   const clusterNamesById = new Map(
-    (await registry.list()).map((each) => [openedStore.ring.clusterIdOf(each.name), each.name]),
+    (await registry.list()).map((each) => [openedStore.ring.getClusterId(each.name), each.name]),
   );
   const dueDrills: { readonly folder: string; readonly at: number }[] = [];
   const now = Date.now();

@@ -37,14 +37,14 @@ export async function runAllServices(argv: readonly string[], env: NodeJS.Proces
   }
   const isDemo = options.demo === true;
   const defaultFolder = isDemo ? DEMO_FOLDER : (env['ETCD_KLOSET_STATE'] ?? STATE_FOLDER);
-  const state = await openStateFolder(path.resolve(options.state ?? defaultFolder));
+  const stateFolder = await openStateFolder(path.resolve(options.state ?? defaultFolder));
   let demo: Demo | undefined;
   try {
-    if (isDemo) demo = await (await import('./demo/demo.ts')).startDemo(state, printToStderr);
+    if (isDemo) demo = await (await import('./demo/demo.ts')).startDemo(stateFolder, printToStderr);
     const loadConfiguration = (): Promise<Configured> =>
-      buildConfiguration({ config: demo?.config, ...options }, state, env);
+      buildConfiguration({ config: demo?.config, ...options }, stateFolder, env);
     const configuration = await loadConfiguration();
-    await withRedis(configuration, state, env, (redis) => {
+    await withRedis(configuration, stateFolder, env, (redis) => {
       const reload = async (): Promise<Configuration> => {
         const { config } = await loadConfiguration();
         return config.redis.source === 'default' ? { ...config, redis } : config;
@@ -59,7 +59,7 @@ export async function runAllServices(argv: readonly string[], env: NodeJS.Proces
     return 0;
   } finally {
     await demo?.stop();
-    await state.release();
+    await stateFolder.releaseLock();
   }
 }
 
@@ -111,7 +111,7 @@ async function runServicesUntilStopped(
     logStartup(boot);
     const address = await (runningService.app as INestApplication).getUrl();
     process.stderr.write(formatStartupMessage(configured, address));
-    if (demo !== undefined) process.stderr.write(await demo.begin(address, boot.redis));
+    if (demo !== undefined) process.stderr.write(await demo.seedAndFormatWelcome(address, boot.redis));
   }
   await serveUntilStopped(boot, runningService);
 }
@@ -122,12 +122,12 @@ export function formatStartupMessage(
   address: string,
 ): string {
   const lines = ['', 'etcd-kloset is running. Press Ctrl-C to stop it.', ''];
-  const base = config.api.publicUrl ?? address;
+  const baseUrl = config.api.publicUrl ?? address;
   lines.push(
-    `  console  ${base.replace(/\/$/, '')}/`,
-    `  API      ${base}/v1`,
-    `  docs     ${base}/docs`,
-    `  queues   ${base}/queues`,
+    `  console  ${baseUrl.replace(/\/$/, '')}/`,
+    `  API      ${baseUrl}/v1`,
+    `  docs     ${baseUrl}/docs`,
+    `  queues   ${baseUrl}/queues`,
   );
   if (ownStore !== undefined) {
     lines.push(
@@ -149,13 +149,13 @@ export function formatStartupMessage(
       '',
       `The API key of the administrator is in ${file}${token === undefined ? '.' : `:\n\n  ${token}`}`,
     );
-    lines.push('', 'Try it:', '', `  ${formatCurlCommand(base, file, '/v1/clusters')}`);
+    lines.push('', 'Try it:', '', `  ${formatCurlCommand(baseUrl, file, '/v1/clusters')}`);
     const [cluster] = Object.keys(config.clusters);
     lines.push(
       ...(cluster === undefined
         ? ['', 'To add a cluster: npm start -- --cluster NAME --endpoints HOST:PORT']
         : [
-            `  ${formatCurlCommand(base, file, `/v1/clusters/${encodeURIComponent(cluster)}/backups`, ' -X POST')}`,
+            `  ${formatCurlCommand(baseUrl, file, `/v1/clusters/${encodeURIComponent(cluster)}/backups`, ' -X POST')}`,
           ]),
     );
   }
@@ -171,6 +171,6 @@ export function formatStartupMessage(
   return `${lines.join('\n')}\n\n`;
 }
 
-function formatCurlCommand(base: string, keyFile: string, path: string, extraArguments = ''): string {
-  return `curl${extraArguments} -H "Authorization: Bearer $(cat ${keyFile})" ${base}${path}`;
+function formatCurlCommand(baseUrl: string, keyFile: string, path: string, extraArguments = ''): string {
+  return `curl${extraArguments} -H "Authorization: Bearer $(cat ${keyFile})" ${baseUrl}${path}`;
 }

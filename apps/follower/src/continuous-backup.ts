@@ -113,19 +113,19 @@ export function startContinuousBackup(
     }
   };
 
-  const replicate = createSegmentReplicator(boot, cluster);
+  const replicateSegment = createSegmentReplicator(boot, cluster);
   const alerts = new MassDeletionAlerts(boot, cluster, withClusterInStore);
-  void resumeLimiters[store]!(() => alerts.check());
+  void resumeLimiters[store]!(() => alerts.detectAndEmit());
 
   return startBackgroundLoop({ name: `follow ${name}`, log, everyMs: PAUSE_MS }, (signal) =>
     followCluster({
       connection: loadEtcdConnection,
-      inStore: withClusterInStore,
+      withStoredCluster: withClusterInStore,
       memoryBudget,
       signal,
-      backUp: (revision) => backupLimiter(() => takeBaseSnapshot(revision, signal)),
+      takeFullSnapshot: (revision) => backupLimiter(() => takeBaseSnapshot(revision, signal)),
       extraBases: {
-        take: (stopSignal) =>
+        takeSnapshot: (stopSignal) =>
           requestBackupAndWait(boot, name, withClusterInStore, stopSignal, EXTRA_BASE_LABELS),
         limitConcurrency: extraBaseLimiter,
       },
@@ -136,7 +136,7 @@ export function startContinuousBackup(
       onGap: reportGap,
       onStored: recordPosition,
       onPut: (storedCluster, id, activity) => {
-        replicate(storedCluster, id);
+        replicateSegment(storedCluster, id);
         alerts.onSegment(activity);
       },
     }),
@@ -147,7 +147,7 @@ export function startContinuousBackup(
 async function requestBackupAndWait(
   { redis }: Pick<Boot, 'redis'>,
   cluster: string,
-  inStore: <T>(work: (storedCluster: Cluster) => Promise<T>) => Promise<T>,
+  withClusterInStore: <T>(work: (storedCluster: Cluster) => Promise<T>) => Promise<T>,
   signal: AbortSignal,
   labels?: Readonly<Record<string, string>>,
 ): Promise<SnapshotSummary> {
@@ -163,5 +163,5 @@ async function requestBackupAndWait(
     }
   }
   const { snapshot } = await waitForBackup(redis, requestId, { signal });
-  return inStore((storedCluster) => readSummary(storedCluster, snapshot));
+  return withClusterInStore((storedCluster) => readSummary(storedCluster, snapshot));
 }

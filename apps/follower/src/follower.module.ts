@@ -1,4 +1,4 @@
-import { type Boot, bootModule } from '@etcd-kloset/platform';
+import { type Boot, createBootModule } from '@etcd-kloset/platform';
 import { type DynamicModule, Module } from '@nestjs/common';
 import { FollowerService, REBALANCE_INTERVAL } from './follower.service.ts';
 
@@ -7,5 +7,5 @@ import { FollowerService, REBALANCE_INTERVAL } from './follower.service.ts';
 class FollowerModule {}
 
 export function createFollowerModule(boot: Boot): DynamicModule {
-  return { module: FollowerModule, imports: [bootModule(boot)] };
+  return { module: FollowerModule, imports: [createBootModule(boot)] };
 }

@@ -41,7 +41,7 @@ import {
   requireEtcd,
   requireRedis,
   churnKubeHour,
-  fillKube,
+  fillEtcdWithKubeObjects,
 } from '@etcd-kloset/testing';
 import { FollowerService } from './follower.service.ts';
 
@@ -71,7 +71,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
       RedisServer.start(program),
     ]);
     cpSync(at('store'), at('offsite'), { recursive: true });
-    writer = await etcd.client();
+    writer = await etcd.createClient();
     config = buildConfigurationFromObject({
       redis: { url: server.url, allowNoPersistence: true },
       stores: {
@@ -197,7 +197,10 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
   });
 
   it('copies each segment to the replication targets', async () => {
-    const offsite = { store: await boot.stores.openWithoutKey('offsite'), id: made.ring.clusterIdOf('prod') };
+    const offsite = {
+      store: await boot.stores.openWithoutKey('offsite'),
+      id: made.ring.getClusterId('prod'),
+    };
     const before = (await listSegments(offsite)).length;
     start();
     await reached(await writer.put('a', 'everywhere'));
@@ -220,7 +223,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
     follow(0.2);
     start();
     await reached(await writer.put('a', 'before the load'));
-    const kube = await fillKube(writer, { targetBytes: 3_000_000 });
+    const kube = await fillEtcdWithKubeObjects(writer, { targetBytes: 3_000_000 });
     const churn = await churnKubeHour(writer, kube);
     await reached(churn.revision);
     const cluster = clusterByName(made.store, made.ring, 'prod');

@@ -96,7 +96,7 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
     const { registry, stores } = this.#boot;
     const allClusters = await unlessAborted(registry.list(), signal);
     const enabledClusters = allClusters.filter(
-      ({ store, followSeconds }) => followSeconds !== undefined && stores.can(store, 'backup'),
+      ({ store, followSeconds }) => followSeconds !== undefined && stores.hasKeyFor(store, 'backup'),
     );
     const enabledByName = new Map(enabledClusters.map((cluster) => [cluster.name, cluster]));
     const assignedClusters = await this.#claimClusterShare([...enabledByName.keys()]);

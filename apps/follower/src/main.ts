@@ -1,4 +1,4 @@
-import { runWorkers } from '@etcd-kloset/platform';
+import { runWorkerService } from '@etcd-kloset/platform';
 import { createFollowerModule } from './index.ts';
 
-await runWorkers('follower', createFollowerModule);
+await runWorkerService('follower', createFollowerModule);

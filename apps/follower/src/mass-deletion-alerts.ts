@@ -50,11 +50,11 @@ export class MassDeletionAlerts {
     // After an outage of the store, the follower stores deletions that are older than the usual lookback period.
     if (deletions.length > 0 && recentDeletedKeyCount >= this.#policy.minKeys)
       this.#extendNextCheckBackTo(this.#recentActivity[0]!.minute * 60_000);
-    if (this.#uncheckedSinceMs < Infinity) void this.check();
+    if (this.#uncheckedSinceMs < Infinity) void this.detectAndEmit();
   }
 
   /** Checks the recent change log. At start-up, this finds a deletion that the previous follower stored but did not report. */
-  check(): Promise<void> {
+  detectAndEmit(): Promise<void> {
     if (this.#isQueued) return this.#runningCheck;
     this.#isQueued = true;
     this.#runningCheck = this.#runningCheck.then(async () => {

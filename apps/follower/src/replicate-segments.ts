@@ -1,4 +1,9 @@
-import { type Cluster, changeLogObjectName, putObject, readEncryptedSegment } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  changeLogObjectName,
+  putObject,
+  readEncryptedChangeLogObject,
+} from '@etcd-kloset/kloset';
 import { type Boot, type RegisteredCluster } from '@etcd-kloset/platform';
 
 /**
@@ -20,7 +25,11 @@ export function createSegmentReplicator(
   const copySegmentToTarget = async (to: string, cluster: Cluster, id: string): Promise<void> => {
     try {
       const target = await stores.openWithoutKey(to);
-      await putObject(target, changeLogObjectName(cluster.id, id), await readEncryptedSegment(cluster, id));
+      await putObject(
+        target,
+        changeLogObjectName(cluster.id, id),
+        await readEncryptedChangeLogObject(cluster, id),
+      );
       unavailableTargets.delete(to);
     } catch (error) {
       if (!unavailableTargets.has(to))

@@ -11,11 +11,11 @@ import { InstallerError } from './errors.ts';
 const INTERVAL_MS = 10_000;
 
 /** Keeps the files of this kubeadm node ready for the snapshot worker in the same pod, until the process ends. */
-export async function collectHostFiles(args: string[], log: (line: string) => void): Promise<never> {
-  const text = { type: 'string' } as const;
+export async function runHostFileCollectorLoop(args: string[], log: (line: string) => void): Promise<never> {
+  const stringOption = { type: 'string' } as const;
   const { values } = parseArgs({
     args,
-    options: { root: text, cluster: text, 'key-file': text, output: text },
+    options: { root: stringOption, cluster: stringOption, 'key-file': stringOption, output: stringOption },
   });
   const { root, cluster, 'key-file': keyFile, output } = values;
   if (root === undefined || cluster === undefined || keyFile === undefined || output === undefined)

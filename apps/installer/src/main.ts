@@ -17,14 +17,15 @@ async function run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv
     await ensureSecretsAndStore(args, env, await createInClusterSecretsClient(env), log);
     return 0;
   }
-  if (command === 'host-files') return (await import('./collect-host-files.ts')).collectHostFiles(args, log);
+  if (command === 'host-files')
+    return (await import('./collect-host-files.ts')).runHostFileCollectorLoop(args, log);
   const { API_URL: url, API_KEY: key } = env;
   if (command !== 'smoke-test' || url === undefined || key === undefined)
     throw new InstallerError(
       'installer.usage',
       'Run `installer setup`, `installer host-files`, or `installer smoke-test` with API_URL and API_KEY.',
     );
-  const list = { type: 'string', multiple: true } as const;
+  const repeatableOption = { type: 'string', multiple: true } as const;
   const {
     cluster = [],
     webhook = [],
@@ -33,8 +34,8 @@ async function run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv
   } = parseArgs({
     args,
     options: {
-      cluster: list,
-      webhook: list,
+      cluster: repeatableOption,
+      webhook: repeatableOption,
       delay: { type: 'string' },
       'kubeadm-cluster': { type: 'string' },
     },

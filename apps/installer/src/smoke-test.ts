@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ApiProblem, bodyOf, type KlosetClient } from '@etcd-kloset/client';
-import { plural } from '@etcd-kloset/errors';
+import { formatCountWithNoun } from '@etcd-kloset/errors';
 import { pollUntil } from '@etcd-kloset/timing';
 
 const POLL_MS = 1000;
@@ -61,7 +61,10 @@ export async function runSmokeTest(
 
 function checkBackupHasPkiFiles(names: readonly string[]): Outcome {
   return names.some((name) => name.startsWith('etc/kubernetes/pki/'))
-    ? { passed: true, detail: `${plural(names.length, 'file')}, with the certificate authorities` }
+    ? {
+        passed: true,
+        detail: `${formatCountWithNoun(names.length, 'file')}, with the certificate authorities`,
+      }
     : {
         passed: false,
         detail:

@@ -52,7 +52,7 @@ export class BackupProcessor extends QueueProcessor {
     return processBackup(this.#context, job, token, signal);
   }
 
-  protected start(): Worker[] {
+  protected startWorkers(): Worker[] {
     const { config, log, stores } = this.boot;
     const { concurrency, stores: names = stores.names } = config.workers.snapshot;
     const { spoolFolder } = config.limits;

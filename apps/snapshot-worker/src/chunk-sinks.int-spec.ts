@@ -20,7 +20,7 @@ import { createRemoteSink, type RemoteSinkOptions } from './chunk-sinks.ts';
 const CHUNK = 65_536;
 const content = randomBytes(CHUNK);
 const ring = createOwnerRing(createMasterBundle());
-const cluster = { ring, id: ring.clusterIdOf('prod') } as Pick<Cluster, 'ring' | 'id'> as Cluster;
+const cluster = { ring, id: ring.getClusterId('prod') } as Pick<Cluster, 'ring' | 'id'> as Cluster;
 
 await describeWith(requireRedis(), 'the remote sink', (program) => {
   let server: RedisServer;

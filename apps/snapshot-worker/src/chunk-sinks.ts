@@ -47,10 +47,10 @@ export function createRemoteSink(options: RemoteSinkOptions): ChunkSink {
   };
   const listenForStoredChunks = async (): Promise<void> => {
     const { backup, attempt } = options.attempt;
-    const owner = { ring: cluster.ring, id: cluster.id, epoch: cluster.ring.epoch };
+    const macContext = { ring: cluster.ring, id: cluster.id, epoch: cluster.ring.epoch };
     for await (const reportedChunk of options.staging.waitForStored(backup, attempt, signal)) {
       const { sequence } = reportedChunk;
-      const verifiedChunk = verifyChunkMac(owner, { backup, attempt, sequence }, reportedChunk);
+      const verifiedChunk = verifyChunkMac(macContext, { backup, attempt, sequence }, reportedChunk);
       pendingChunks[sequence]?.resolve(verifiedChunk);
       options.onStored?.(verifiedChunk);
     }
@@ -85,7 +85,11 @@ async function stageAndQueueChunk(
   chunk: ChunkJob,
 ): Promise<void> {
   const ref: ChunkRef = { ...attempt, sequence };
-  const bytes = await threads.packChunk({ chunk, key, aad: buildStagingAad({ ...ref, kind: 'chunk' }) });
+  const bytes = await threads.packChunkForStaging({
+    chunk,
+    key,
+    aad: buildStagingAad({ ...ref, kind: 'chunk' }),
+  });
   signal.throwIfAborted();
   const { length } = bytes;
   await staging.reserveAndPut(ref, store, bytes, signal);
@@ -109,15 +113,15 @@ async function stageAndQueueChunk(
 export function createInProcessSink(
   cluster: Cluster,
   threads: WorkerThreads,
-  progress: Pick<ProgressReporter, 'cut' | 'stored'>,
+  progress: Pick<ProgressReporter, 'countCutChunk' | 'countStoredChunk'>,
 ): ChunkSink {
   const sink = createLocalSink(cluster, threads);
   return {
     async put(job) {
-      progress.cut();
+      progress.countCutChunk();
       const putResult = await sink.put(job);
       // The caller gets any failure through the same promise.
-      putResult.stored.then(progress.stored, () => undefined);
+      putResult.stored.then(progress.countStoredChunk, () => undefined);
       return putResult;
     },
     drain: () => sink.drain(),

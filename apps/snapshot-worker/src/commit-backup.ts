@@ -32,7 +32,7 @@ import { publishCommitProgress } from './progress.ts';
  * repeat the commit.
  */
 export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise<BackupResult> {
-  const { copies, job, metrics, redis, registry, staging, stores, telemetry } = run;
+  const { copies: copyQueues, job, metrics, redis, registry, staging, stores, telemetry } = run;
   const { backup, attempt, cluster: name, store: storeName } = job.data;
   const startedAt = performance.now();
   const attributes = { 'kloset.cluster': name, 'kloset.store': storeName };
@@ -42,10 +42,10 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
     const draft = await loadDraft(run, cluster);
     const storedChunks = await staging.results(backup, attempt!);
     await publishCommitProgress(run, storedChunks);
-    const owner = { ring, id: cluster.id, epoch: draft.epoch };
+    const macContext = { ring, id: cluster.id, epoch: draft.epoch };
     const findVerifiedChunk = (sequence: number): StoredChunk | undefined => {
       const chunk = storedChunks.get(sequence);
-      return chunk && verifyChunkMac(owner, { backup, attempt: attempt!, sequence }, chunk);
+      return chunk && verifyChunkMac(macContext, { backup, attempt: attempt!, sequence }, chunk);
     };
     const summary = await commitDraft(cluster, draft, findVerifiedChunk, {
       signal,
@@ -64,7 +64,12 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
       redis,
       events.filter(({ type }) => !lacksRequiredProof || type !== 'backup.committed'),
     );
-    await copies.announce({ store: storeName, cluster: name, folder: cluster.id, snapshot: result.snapshot });
+    await copyQueues.enqueueReplication({
+      store: storeName,
+      cluster: name,
+      folder: cluster.id,
+      snapshot: result.snapshot,
+    });
     metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'commit' });
     if (lacksRequiredProof) throw notVerifiedError(result);
     await deleteChildResults(redis, job);

@@ -14,7 +14,7 @@ export interface BackupContext extends Pick<
   'config' | 'log' | 'metrics' | 'redis' | 'registry' | 'stores' | 'telemetry'
 > {
   readonly staging: Staging;
-  readonly copies: Pick<CopyQueues, 'announce'>;
+  readonly copies: Pick<CopyQueues, 'enqueueReplication'>;
   readonly chunks: JobQueue<typeof CHUNKS_QUEUE>;
 }
 

@@ -1,4 +1,4 @@
-import { runWorkers } from '@etcd-kloset/platform';
+import { runWorkerService } from '@etcd-kloset/platform';
 import { createSnapshotWorkerModule } from './index.ts';
 
-await runWorkers('snapshot-worker', createSnapshotWorkerModule);
+await runWorkerService('snapshot-worker', createSnapshotWorkerModule);

@@ -12,23 +12,28 @@ const REPORT_INTERVAL_MS = 1000;
 /** Publishes a backup's progress about once a second, in its job and as an event. */
 export interface ProgressReporter {
   observe(progress: Progress): void;
-  cut(): void;
-  stored(chunk: StoredChunk): void;
-  stage(stage: BackupProgress['stage']): void;
+  countCutChunk(): void;
+  countStoredChunk(chunk: StoredChunk): void;
+  setStage(stage: BackupProgress['stage']): void;
   /** Publishes the final progress and stops. */
-  end(): Promise<void>;
+  flushAndStop(): Promise<void>;
 }
 
 export function createProgressReporter(run: BackupRun): ProgressReporter {
-  const chunks = { cut: 0, stored: 0 };
-  let currentProgress: BackupProgress = { stage: 'connect', streamBytes: 0, chunks, storedBytes: 0 };
+  const chunkCounts = { cut: 0, stored: 0 };
+  let currentProgress: BackupProgress = {
+    stage: 'connect',
+    streamBytes: 0,
+    chunks: chunkCounts,
+    storedBytes: 0,
+  };
   let reportedProgress: BackupProgress | undefined;
   let publishPromise = Promise.resolve();
 
   const publishIfChanged = async (): Promise<void> => {
     if (currentProgress === reportedProgress) return;
     reportedProgress = currentProgress;
-    await publishProgress(run, { ...currentProgress, chunks: { ...chunks } });
+    await publishProgress(run, { ...currentProgress, chunks: { ...chunkCounts } });
   };
   const timer = setInterval(() => {
     publishPromise = publishPromise.then(publishIfChanged);
@@ -44,16 +49,16 @@ export function createProgressReporter(run: BackupRun): ProgressReporter {
         updateProgress({ stage: 'store', rows: { new: progress.newRows, known: progress.knownRows } });
       }
     },
-    cut: () => {
-      chunks.cut++;
+    countCutChunk: () => {
+      chunkCounts.cut++;
       updateProgress({});
     },
-    stored: ({ size }) => {
-      chunks.stored++;
+    countStoredChunk: ({ size }) => {
+      chunkCounts.stored++;
       updateProgress({ storedBytes: currentProgress.storedBytes + size });
     },
-    stage: (stage) => updateProgress({ stage }),
-    end: async () => {
+    setStage: (stage) => updateProgress({ stage }),
+    flushAndStop: async () => {
       clearInterval(timer);
       await publishPromise.then(publishIfChanged);
     },
@@ -68,8 +73,8 @@ export async function publishCommitProgress(
   const { data: previousProgress } = backupProgressSchema.safeParse(run.job.progress);
   if (previousProgress === undefined) return;
   const storedBytes = [...storedChunks.values()].reduce((sum, { size }) => sum + size, 0);
-  const chunks = { ...previousProgress.chunks, stored: storedChunks.size };
-  await publishProgress(run, { ...previousProgress, stage: 'commit', chunks, storedBytes });
+  const chunkCounts = { ...previousProgress.chunks, stored: storedChunks.size };
+  await publishProgress(run, { ...previousProgress, stage: 'commit', chunks: chunkCounts, storedBytes });
 }
 
 async function publishProgress({ job, log, redis }: BackupRun, progress: BackupProgress): Promise<void> {

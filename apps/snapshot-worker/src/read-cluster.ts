@@ -44,7 +44,7 @@ export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSig
       { 'kloset.cluster': cluster, 'kloset.store': store },
       async () => {
         const draft = await buildDraft(run, definition, openedStore, progress, readStepSignal);
-        progress.stage('wait');
+        progress.setStage('wait');
         await stageDraft(run, clusterByName(openedStore.store, openedStore.ring, cluster), draft, signal);
         metrics.streamBytes.add(draft.summary.bytes.stream);
         metrics.rows.add(draft.summary.rows.new, { kind: 'new' });
@@ -53,7 +53,7 @@ export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSig
     );
   } finally {
     readStepController.abort();
-    await progress.end();
+    await progress.flushAndStop();
   }
   metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'read' });
 }
@@ -67,7 +67,7 @@ async function readDefinitionFromStore({ job, registry }: BackupRun): Promise<Re
   const definition = await registry.getFromStore(cluster);
   if (definition === undefined) {
     const problem = registry
-      .problems()
+      .listProblems()
       .find(({ kind, cluster: name }) => kind === 'unreadable' && name === cluster);
     if (problem !== undefined) throw new PlatformError('cluster.unknown', problem.message);
     throw new PlatformError('cluster.unknown', `There is no cluster ${JSON.stringify(cluster)} any more.`, {
@@ -137,12 +137,12 @@ async function buildDraft(
 }
 
 function createRemoteSinkFactory(
-  { chunks, job, staging }: BackupRun,
+  { chunks: chunkQueue, job, staging }: BackupRun,
   progress: ProgressReporter,
   signal: AbortSignal,
 ): MakeSink {
   const { backup, attempt, store } = job.data;
-  const parent = { id: job.id!, queue: job.queueQualifiedName };
+  const parentJob = { id: job.id!, queue: job.queueQualifiedName };
   return (threads, cluster) =>
     createRemoteSink({
       staging,
@@ -151,13 +151,13 @@ function createRemoteSinkFactory(
       cluster,
       threads,
       signal,
-      onCut: () => progress.cut(),
-      onStored: (chunk) => progress.stored(chunk),
+      onCut: () => progress.countCutChunk(),
+      onStored: (chunk) => progress.countStoredChunk(chunk),
       // The job id is unique per attempt and chunk. The first jobs join this trace, and the rest only link to
       // it.
       addEncryptionJob: (encryptionJob) =>
         traceFanOutJob(encryptionJob.chunk.sequence, () =>
-          addChild(parent, chunks, encryptionJob, {
+          addChild(parentJob, chunkQueue, encryptionJob, {
             jobId: `${encryptionJob.chunk.attempt}-${encryptionJob.chunk.sequence}`,
           }),
         ),

@@ -26,5 +26,5 @@ export async function requireWritableStore({
     throw new StorageError('storage.full', storeFullRecord.error.message, storeFullRecord.error);
   if (!PERMISSION_ERRORS.has(parseJobFailure(job)?.code ?? '')) return;
   const { storage, ring } = await stores.open(store, 'backup');
-  await probeWrite(storage, clusterPrefix(ring.clusterIdOf(cluster)));
+  await probeWrite(storage, clusterPrefix(ring.getClusterId(cluster)));
 }

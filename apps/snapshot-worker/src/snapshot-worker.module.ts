@@ -1,4 +1,4 @@
-import { type Boot, bootModule } from '@etcd-kloset/platform';
+import { type Boot, createBootModule } from '@etcd-kloset/platform';
 import { type DynamicModule, Module } from '@nestjs/common';
 import { BackupProcessor } from './backup.processor.ts';
 
@@ -7,5 +7,5 @@ import { BackupProcessor } from './backup.processor.ts';
 class SnapshotWorkerModule {}
 
 export function createSnapshotWorkerModule(boot: Boot): DynamicModule {
-  return { module: SnapshotWorkerModule, imports: [bootModule(boot)] };
+  return { module: SnapshotWorkerModule, imports: [createBootModule(boot)] };
 }

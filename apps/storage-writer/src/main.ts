@@ -1,4 +1,4 @@
-import { runWorkers } from '@etcd-kloset/platform';
+import { runWorkerService } from '@etcd-kloset/platform';
 import { createStorageWriterModule } from './index.ts';
 
-await runWorkers('storage-writer', createStorageWriterModule);
+await runWorkerService('storage-writer', createStorageWriterModule);

@@ -34,7 +34,7 @@ export class PutProcessor extends QueueProcessor {
     return putChunk(this.#context, job, signal);
   }
 
-  protected start(): Worker[] {
+  protected startWorkers(): Worker[] {
     const { config, log } = this.boot;
     const storesToServe = listServedStores(config);
     if (storesToServe.length === 0)
@@ -63,7 +63,7 @@ export class PutProcessor extends QueueProcessor {
     const openStorage = async () => (await stores.openWithoutKey(name)).storage;
     return startBackgroundLoop(
       { name: `free space in store ${name}`, log, everyMs: PROBE_EVERY_MS },
-      (signal) => unlessAborted(fullStores.recheck(name, openStorage), signal),
+      (signal) => unlessAborted(fullStores.clearIfWritableAgain(name, openStorage), signal),
     );
   }
 }

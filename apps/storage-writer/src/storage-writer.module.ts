@@ -1,4 +1,4 @@
-import { type Boot, bootModule } from '@etcd-kloset/platform';
+import { type Boot, createBootModule } from '@etcd-kloset/platform';
 import { type DynamicModule, Module } from '@nestjs/common';
 import { CopyProcessor } from './copies/copy.processor.ts';
 import { PutProcessor } from './put.processor.ts';
@@ -8,5 +8,5 @@ import { PutProcessor } from './put.processor.ts';
 class StorageWriterModule {}
 
 export function createStorageWriterModule(boot: Boot): DynamicModule {
-  return { module: StorageWriterModule, imports: [bootModule(boot)] };
+  return { module: StorageWriterModule, imports: [createBootModule(boot)] };
 }

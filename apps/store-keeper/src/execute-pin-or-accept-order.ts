@@ -53,8 +53,12 @@ export async function executePinOrAcceptOrder(
   if (task === 'unpin') return unpinSnapshot(cluster, snapshot);
   // Anomalies, such as a burst of backups, block retention until a user accepts them. Only those up to the snapshot
   // that the user reviewed are accepted, but the normal backup interval is computed from all snapshots.
-  const { current } = await planForget(cluster, { rules: { last: -1 }, signal });
-  await acceptSnapshotAnomalies(cluster, { upTo: snapshot, arrived: arrivedAt, every: current?.every }, now);
+  const { current: currentBaseline } = await planForget(cluster, { rules: { last: -1 }, signal });
+  await acceptSnapshotAnomalies(
+    cluster,
+    { upTo: snapshot, arrived: arrivedAt, every: currentBaseline?.every },
+    now,
+  );
 }
 
 function unsignedOrderError(task: OrderKind): PlatformError {

@@ -1,4 +1,4 @@
-import { runWorkers } from '@etcd-kloset/platform';
+import { runWorkerService } from '@etcd-kloset/platform';
 import { createMaintenanceModule } from './index.ts';
 
-await runWorkers('store-keeper', createMaintenanceModule);
+await runWorkerService('store-keeper', createMaintenanceModule);

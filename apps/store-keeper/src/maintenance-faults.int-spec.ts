@@ -24,11 +24,11 @@ import {
   FullStores,
   generateDefinitionKeyPair,
   parseDefinitionKeys,
-  signOrder,
+  signMaintenanceOrder,
 } from '@etcd-kloset/platform';
 import { openStorage, StorageError } from '@etcd-kloset/storage';
 import {
-  allowAllBut,
+  buildPolicyAllowingAllExcept,
   describeWith,
   MinioServer,
   RedisServer,
@@ -84,7 +84,10 @@ await describeWith(
     beforeAll(async () => {
       [redis, minio] = await Promise.all([RedisServer.start(redisProgram), MinioServer.start(minioProgram)]);
       for (const permission of S3_PERMISSIONS)
-        users.set(permission, await minio.addUser(`no-${permission.slice(3)}`, allowAllBut(permission)));
+        users.set(
+          permission,
+          await minio.addUser(`no-${permission.slice(3)}`, buildPolicyAllowingAllExcept(permission)),
+        );
       const storage = await openStorage(file('store'), { create: true });
       made = await newStore(storage);
       const cluster = clusterByName(made.store, made.ring, 'prod');
@@ -168,7 +171,7 @@ await describeWith(
       try {
         return await use(worker, boot);
       } finally {
-        boot.stop.ask();
+        boot.stop.requestShutdown();
         await Promise.all(worker.workers.map((each) => each.close()));
         await worker.beforeApplicationShutdown();
         await boot.redis.client.flushdb();
@@ -184,7 +187,7 @@ await describeWith(
       snapshot?: string,
     ): Promise<string> {
       const about = {
-        folder: made.ring.clusterIdOf('prod'),
+        folder: made.ring.getClusterId('prod'),
         snapshot: snapshot ?? '',
         requestedAt: new Date().toISOString(),
       };
@@ -195,7 +198,7 @@ await describeWith(
           : {
               cluster: 'prod',
               ...about,
-              signature: signOrder(api, { ...about, store: made.bundle.store, task }),
+              signature: signMaintenanceOrder(api, { ...about, store: made.bundle.store, task }),
             };
       const job = {
         data: { version: 1, store: 'main', task, order },

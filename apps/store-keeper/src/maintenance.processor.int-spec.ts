@@ -33,7 +33,7 @@ import {
   createLogger,
   parseDefinitionKeys,
   generateDefinitionKeyPair,
-  signOrder,
+  signMaintenanceOrder,
 } from '@etcd-kloset/platform';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { describeWith, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
@@ -67,7 +67,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     await server.stop();
   });
   const afterRun = async (): Promise<void> => {
-    boot.stop.ask();
+    boot.stop.requestShutdown();
     await Promise.all(processor.workers.map((worker) => worker.close()));
     await processor.beforeApplicationShutdown();
     await boot.redis.client.flushdb();
@@ -109,7 +109,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     changes: (at: number) => Partial<SnapshotSummary> = () => ({}),
   ): Promise<string[]> {
     const ids: string[] = [];
-    const id = made.ring.clusterIdOf(cluster);
+    const id = made.ring.getClusterId(cluster);
     for (let ago = count - 1; ago >= 0; ago--) {
       const time = new Date(Date.now() - ago * HOUR_MS - 60_000);
       const summary = sampleSummary({
@@ -135,7 +135,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
   }
 
   const held = (cluster: string): string[] =>
-    readdirSync(path.join(at('main'), 'clusters', made.ring.clusterIdOf(cluster), 'snapshots')).sort();
+    readdirSync(path.join(at('main'), 'clusters', made.ring.getClusterId(cluster), 'snapshots')).sort();
   const events = async (): Promise<CloudEvent[]> =>
     (await boot.redis.client.xrange(keys.events(boot.redis.prefix), '-', '+')).map(
       ([, fields]) => JSON.parse(fields[5]!) as CloudEvent,
@@ -162,11 +162,11 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     by = api,
   ): Promise<string | undefined> {
     const about = {
-      folder: made.ring.clusterIdOf(cluster),
+      folder: made.ring.getClusterId(cluster),
       snapshot,
       requestedAt: new Date().toISOString(),
     };
-    const signature = signOrder(by, { ...about, store: made.bundle.store, task });
+    const signature = signMaintenanceOrder(by, { ...about, store: made.bundle.store, task });
     const job: Order = { cluster, ...about, signature };
     const queue = openQueue(boot.redis, maintenanceQueue('main'));
     await addUniqueJob(queue, `order-${task}`, { version: 1, store: 'main', task, order: job });
@@ -200,7 +200,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
   it('keeps snapshots that are not replicated yet, even if Redis claims that the target removed them', async () => {
     const ids = await backUp('copied', 6);
     await start({ retention: { keepLast: 1 }, replicateTo: ['offsite'] }, {}, () =>
-      recordForgottenSnapshots(boot.redis, 'offsite', made.ring.clusterIdOf('copied'), ids),
+      recordForgottenSnapshots(boot.redis, 'offsite', made.ring.getClusterId('copied'), ids),
     );
     await pruned();
     expect(held('copied')).toEqual(ids);
@@ -208,7 +208,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
 
   it('does not wait for a target whose own retention would remove the snapshot', async () => {
     const ids = await backUp('offsite', 6);
-    const snapshots = `clusters/${made.ring.clusterIdOf('offsite')}/snapshots`;
+    const snapshots = `clusters/${made.ring.getClusterId('offsite')}/snapshots`;
     mkdirSync(path.join(at('offsite'), snapshots), { recursive: true });
     renameSync(path.join(at('main'), snapshots, ids[4]!), path.join(at('offsite'), snapshots, ids[4]!));
     await start({ retention: { keepLast: 1 }, replicateTo: ['offsite'] }, { retention: { keepLast: 3 } });
@@ -230,7 +230,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     const false_ = parseDefinitionKeys(thief.signingKey, thief.publicKey);
     expect(await order('accept', 'wiped', ids[5]!, false_)).toContain('order.not-authentic');
     expect(await order('pin', 'wiped', ids[0]!)).toBeUndefined();
-    expect(await storage.stat(markerName(made.ring.clusterIdOf('wiped'), 'pinned', ids[0]!))).toBeDefined();
+    expect(await storage.stat(markerName(made.ring.getClusterId('wiped'), 'pinned', ids[0]!))).toBeDefined();
     expect(await order('accept', 'wiped', ids[5]!)).toBeUndefined();
     await until(events, (all) => all.some(({ type }) => type === 'retention.resumed'));
     expect(held('wiped')).toEqual([ids[0], ids[5]]);

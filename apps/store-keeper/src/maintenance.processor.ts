@@ -66,11 +66,11 @@ export class MaintenanceProcessor extends QueueProcessor {
     }
     // Accepting a cluster's snapshots resumes retention, so prune now instead of at the next scheduled time.
     if (task === 'accept')
-      await addUniqueJob(this.#queues.of(store), 'prune', { version: 1, store, task: 'prune' });
+      await addUniqueJob(this.#queues.getQueue(store), 'prune', { version: 1, store, task: 'prune' });
     return undefined;
   }
 
-  protected start(): Worker[] {
+  protected startWorkers(): Worker[] {
     const { config, log, stop, stores } = this.boot;
     const storesToServe = (config.workers.maintenance.stores ?? stores.names)
       .map((name) => stores.config(name))
@@ -112,10 +112,15 @@ export class MaintenanceProcessor extends QueueProcessor {
 
   async #scheduleStoreMaintenance(store: StoreConfig): Promise<void> {
     const { log, redis, stores } = this.boot;
-    if (stores.can(store.name, 'keep')) {
+    if (stores.hasKeyFor(store.name, 'keep')) {
       this.#withoutKey.delete(store.name);
       const isFull = (await new FullStores(redis).get(store.name)) !== undefined;
-      await queueDueTasks(this.#queues.of(store.name), store, await lastRuns(redis, store.name), isFull);
+      await queueDueTasks(
+        this.#queues.getQueue(store.name),
+        store,
+        await lastRuns(redis, store.name),
+        isFull,
+      );
     } else if (!this.#withoutKey.has(store.name)) {
       this.#withoutKey.add(store.name);
       log.warn('A store is neither pruned nor checked, because its key file is missing.', {
@@ -129,14 +134,14 @@ export class MaintenanceProcessor extends QueueProcessor {
 async function queueDueTasks(
   queue: JobQueue<MaintenanceQueue>,
   { name: store, maintenance }: StoreConfig,
-  last: LastRuns,
+  lastTaskRuns: LastRuns,
   isFull: boolean,
 ): Promise<void> {
-  const pruneEvery = Math.min(maintenance.pruneEvery, isFull ? FULL_STORE_PRUNE_MS : Infinity);
-  const intervalByTask: Record<StoreTask, number> = { prune: pruneEvery, check: DAY_MS };
+  const pruneIntervalMs = Math.min(maintenance.pruneEvery, isFull ? FULL_STORE_PRUNE_MS : Infinity);
+  const intervalByTask: Record<StoreTask, number> = { prune: pruneIntervalMs, check: DAY_MS };
   const now = Date.now();
   for (const task of STORE_TASKS) {
-    const [lastSuccess, lastFailure] = [last[task], last.failed[task]];
+    const [lastSuccess, lastFailure] = [lastTaskRuns[task], lastTaskRuns.failed[task]];
     const dueAt = lastFailure
       ? Date.parse(lastFailure.finishedAt) + Math.min(intervalByTask[task], RETRY_FAILED_AFTER_MS)
       : Date.parse(lastSuccess?.startedAt ?? '1970-01-01') + intervalByTask[task];

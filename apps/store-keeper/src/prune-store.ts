@@ -63,9 +63,9 @@ export async function applyRetentionAndPrune(
   await requireCurrentMaintenanceKey(openedStore.store, openedStore.ring, (reason) => {
     context.log.warn('There is a problem with the maintenance key of a store.', { store, reason });
   });
-  const deferringStore = withMarkersBufferedIfFull(openedStore.store);
+  const markerBufferingStore = withMarkersBufferedIfFull(openedStore.store);
   const definitions = new Map(
-    (await registry.list()).map((cluster) => [openedStore.ring.clusterIdOf(cluster.name), cluster]),
+    (await registry.list()).map((cluster) => [openedStore.ring.getClusterId(cluster.name), cluster]),
   );
   const { retention, retentionFor, maintenance } = config.stores[store]!;
   const hasRetentionPolicy =
@@ -77,7 +77,7 @@ export async function applyRetentionAndPrune(
     CLUSTERS_AT_ONCE,
     async (folder) => {
       signal.throwIfAborted();
-      const cluster = clusterById(deferringStore, openedStore.ring, folder);
+      const cluster = clusterById(markerBufferingStore, openedStore.ring, folder);
       return [
         folder,
         await applyRetention(context, store, cluster, definitions.get(folder), signal),
@@ -90,7 +90,7 @@ export async function applyRetentionAndPrune(
       clusterResult === undefined ? [] : [[folder, clusterResult.name] as const],
     ),
   ]);
-  const { clusters } = await prune(deferringStore, openedStore.ring, {
+  const { clusters } = await prune(markerBufferingStore, openedStore.ring, {
     keepChangeLogMs: maintenance.keepFollowed,
     massDeletion: config.stores[store]!.massDeletion,
     signal,
@@ -185,7 +185,7 @@ function describeRetentionStop(cluster: string, { code, message }: RetentionAnom
  */
 function findClusterNameInPlan({ id, ring }: Cluster, { decisions }: Pick<ForgetPlan, 'decisions'>): string {
   return (
-    decisions.findLast(({ snapshot }) => ring.clusterIdOf(snapshot.cluster) === id)?.snapshot.cluster ?? id
+    decisions.findLast(({ snapshot }) => ring.getClusterId(snapshot.cluster) === id)?.snapshot.cluster ?? id
   );
 }
 
@@ -195,13 +195,18 @@ function summarizePrune(clusters: readonly PrunedCluster[]): Pick<PruneRun, 'rem
   for (const cluster of clusters) {
     freedTotals.objects += cluster.freed.objects;
     freedTotals.bytes += cluster.freed.bytes;
-    for (const { why, objects, bytes, from } of cluster.waiting) {
-      const previousTotals = waitingTotalsByReason.get(why) ?? { why, objects: 0, bytes: 0, from: undefined };
+    for (const { why: waitReason, objects, bytes, from } of cluster.waiting) {
+      const previousTotals = waitingTotalsByReason.get(waitReason) ?? {
+        why: waitReason,
+        objects: 0,
+        bytes: 0,
+        from: undefined,
+      };
       const [earliestTime] = [previousTotals.from, from?.toISOString()]
         .filter((time) => time !== undefined)
         .sort();
-      waitingTotalsByReason.set(why, {
-        why,
+      waitingTotalsByReason.set(waitReason, {
+        why: waitReason,
         objects: previousTotals.objects + objects,
         bytes: previousTotals.bytes + bytes,
         ...(earliestTime === undefined ? {} : { from: earliestTime }),

@@ -1,4 +1,4 @@
-import { type Boot, bootModule } from '@etcd-kloset/platform';
+import { type Boot, createBootModule } from '@etcd-kloset/platform';
 import { type DynamicModule, Module } from '@nestjs/common';
 import { MaintenanceProcessor } from './maintenance.processor.ts';
 
@@ -7,5 +7,5 @@ import { MaintenanceProcessor } from './maintenance.processor.ts';
 class MaintenanceModule {}
 
 export function createMaintenanceModule(boot: Boot): DynamicModule {
-  return { module: MaintenanceModule, imports: [bootModule(boot)] };
+  return { module: MaintenanceModule, imports: [createBootModule(boot)] };
 }

@@ -16,7 +16,7 @@ export async function backupCluster(options: BackupOptions): Promise<SnapshotSum
     options,
     (threads, cluster) => createLocalSink(cluster, threads),
     ({ cluster, draft, sink, loadTable }) =>
-      commitDraft(cluster, draft, (sequence) => sink.storedOf(sequence), {
+      commitDraft(cluster, draft, (sequence) => sink.findStoredChunk(sequence), {
         ...options,
         loadTable,
         isNew: true,

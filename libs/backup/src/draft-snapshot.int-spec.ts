@@ -23,7 +23,7 @@ await describeWith(requireEtcd('3.5'), 'the draft of a real cluster', () => {
     spoolFolder = await mkdtemp(path.join(tmpdir(), 'draft-spool-'));
     test = await makeTestStore();
     cluster = await EtcdCluster.start({ members: 3 });
-    client = await cluster.client();
+    client = await cluster.createClient();
     for (let i = 0; i < 20; i++) {
       await client.txn(
         Array.from({ length: 100 }, (_, k) => ({ key: `/k/${i}-${k}`, value: `value ${i} `.repeat(40) })),
@@ -174,7 +174,7 @@ await describeWith(requireEtcd('3.5'), 'the draft of a real cluster', () => {
     });
 
     it("stops while waiting for a member's hash", async () => {
-      const leader = await cluster.leader();
+      const leader = await cluster.waitForLeaderIndex();
       const frozen = cluster.members.find((_, index) => index !== leader && index !== 0)!;
       try {
         await expectStopped({
@@ -205,7 +205,7 @@ await describeWith(requireEtcd('3.5'), 'the draft of a real cluster', () => {
 
   // This test must come last, because the member is not restarted.
   it('warns about a member that died during the backup and could not verify it', async () => {
-    const dying = cluster.members[(await cluster.leader())!]!;
+    const dying = cluster.members[(await cluster.waitForLeaderIndex())!]!;
     let death: Promise<void> | undefined;
     const { draft: made } = await draft({
       progress: ({ stage }) => {

@@ -143,7 +143,7 @@ describe('a database whose chunks are stored by other workers', () => {
   it("is stored as an opaque snapshot if the decoded rows do not match the member's hash", async () => {
     const file = buildEtcdFile(makeWrites(9000));
     const wrong = { ...buildUnverifiedVerdict('our rows do not give the hash', []), decodingIsWrong: true };
-    const made = await draft(file, { prove: () => Promise.resolve(wrong) });
+    const made = await draft(file, { verifyRows: () => Promise.resolve(wrong) });
     expect(made.draft.summary.encoding).toBe('opaque');
     const [first] = made.draft.sections;
     // The sequence numbers used for the row chunks are not reused for the block chunks.

@@ -134,10 +134,10 @@ interface Backup {
   /** The previous snapshot. */
   readonly parent: Promise<ReadParent>;
   /** Rejects if the clock is wrong or the store is not writable. */
-  readonly isSane: Promise<number>;
+  readonly clockCheck: Promise<number>;
   readonly keyFileRenewal: Promise<unknown>;
   /** The observer, and the values that go into the record. */
-  readonly recorded: Observer &
+  readonly recordOptions: Observer &
     Pick<
       RecordOptions,
       | 'attachments'
@@ -155,7 +155,7 @@ interface Backup {
   /** Aborts the reading of the cluster. */
   readonly signal: AbortSignal;
   /** Cleanup functions, called in order at the end. */
-  readonly toClose: (() => unknown)[];
+  readonly cleanups: (() => unknown)[];
 }
 
 /** Opens the store and connects to the cluster in parallel. */
@@ -163,7 +163,7 @@ async function beginBackup(
   options: BackupOptions,
   earlyAbortController: AbortController,
   signal: AbortSignal,
-  toClose: (() => unknown)[],
+  cleanups: (() => unknown)[],
 ): Promise<Backup> {
   const { progress, note, stageDone, verifyChangeLog, onGap, now = () => new Date() } = options;
   const warnings: string[] = [];
@@ -174,22 +174,22 @@ async function beginBackup(
   const startedAt = now();
   const { ring } = options;
   // Throws for a key that cannot back up, before any request to the cluster.
-  const idKey = ring.idKey(ring.clusterIdOf(options.cluster), ring.epoch);
+  const idKey = ring.rowHashKey(ring.getClusterId(options.cluster), ring.epoch);
   const attachments = await readAttachedFiles(options, { note, warn });
   // Nothing may throw until this promise has a handler, because an unhandled rejection would end the process.
-  const cluster = openCluster(options);
+  const clusterPromise = openCluster(options);
   // A wrong clock or a read-only store aborts the stream early.
-  const clockCheck = cluster.then(({ store }) => requireClockInSyncWithStore(store.storage, now));
+  const clockCheck = clusterPromise.then(({ store }) => requireClockInSyncWithStore(store.storage, now));
   clockCheck.catch((error: unknown) => earlyAbortController.abort(error));
   // Read the parent while the stream is being received.
-  const parent = cluster.then((opened) => readParent(opened, warn));
-  parent.catch((error: unknown) => {
+  const parentPromise = clusterPromise.then((opened) => readParent(opened, warn));
+  parentPromise.catch((error: unknown) => {
     // With a revoked key, the snapshot would not be trusted, so stop reading.
     if (error instanceof KlosetStoreError && error.code === 'key.ended') earlyAbortController.abort(error);
   });
-  const keyFileRenewal = renewKeyFileCopies(cluster, parent);
+  const keyFileRenewal = renewKeyFileCopies(clusterPromise, parentPromise);
   const client = await timeStage(options, 'connect', connectEtcd({ ...options.connection, signal }));
-  toClose.push(() => client.close());
+  cleanups.push(() => client.close());
   const recordOptions = {
     progress,
     note,
@@ -208,27 +208,31 @@ async function beginBackup(
     options,
     idKey,
     client,
-    cluster,
-    parent,
-    isSane: clockCheck,
+    cluster: clusterPromise,
+    parent: parentPromise,
+    clockCheck,
     keyFileRenewal,
-    recorded: recordOptions,
+    recordOptions,
     now,
     signal,
-    toClose,
+    cleanups,
   };
 }
 
 /** Drafts an incremental snapshot. Returns undefined if none is wanted or it cannot be verified. */
 async function draftIncrementalSnapshot<Sink extends ChunkSink>(
-  { options, client, recorded, now, signal, toClose, ...opening }: Backup,
+  { options, client, recordOptions, now, signal, cleanups, ...startupTasks }: Backup,
   makeSink: MakeSink<Sink>,
 ): Promise<Drafted<Sink> | undefined> {
   const { fullEveryMs, isNewCluster, proof = 'all', spoolFolder } = options;
   if (fullEveryMs === undefined || isNewCluster === true || proof !== 'all') return undefined;
-  const [cluster, parent] = await Promise.all([opening.cluster, opening.parent, opening.isSane]);
+  const [cluster, parent] = await Promise.all([
+    startupTasks.cluster,
+    startupTasks.parent,
+    startupTasks.clockCheck,
+  ]);
   const changes = await readChanges({
-    ...recorded,
+    ...recordOptions,
     client,
     cluster,
     parent,
@@ -239,13 +243,13 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
     makeThreads: createBackupThreads,
   });
   if (changes === undefined) return undefined;
-  toClose.push(() => changes.close());
-  warnAboutUnansweredVoters(changes.verdict, changes.ranked, recorded.warn);
+  cleanups.push(() => changes.close());
+  warnAboutUnansweredVoters(changes.verdict, changes.ranked, recordOptions.warn);
   const etcd = await withCertificateExpiry(changes.facts.etcd, options);
   const facts = { ...buildSourceFacts(options), ...changes.facts, etcd, revisionAtLeast: 0 };
   const sink = makeSink(changes.threads, cluster);
   const draftResult = await storeChangesAndDraftRecord(
-    { ...recorded, cluster, read: parent, sink, facts },
+    { ...recordOptions, cluster, read: parent, sink, facts },
     changes,
   );
   return { ...draftResult, cluster, sink };
@@ -253,13 +257,13 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
 
 /** Drafts a full snapshot from a member's snapshot stream. */
 async function draftFullSnapshot<Sink extends ChunkSink>(
-  { options, idKey, client, recorded, now, signal, toClose, parent, ...opening }: Backup,
+  { options, idKey, client, recordOptions, now, signal, cleanups, parent, ...startupTasks }: Backup,
   makeSink: MakeSink<Sink>,
 ): Promise<Drafted<Sink>> {
   const { spoolFolder, proof: scope = 'all' } = options;
   let pendingHashes: PendingHashes | undefined;
   const spooledStream = await spoolSnapshotStream({
-    ...recorded,
+    ...recordOptions,
     client,
     now,
     signal,
@@ -270,20 +274,27 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     stallTimeoutMs: options.stallTimeoutMs,
     onRevision: (source, revision, ranked, startedAt) => {
       // A second call means that the previous stream failed and another member is being read.
-      pendingHashes?.end();
-      pendingHashes = new PendingHashes({ client, source, ranked, revision, begun: startedAt, scope });
+      pendingHashes?.stopRequesting();
+      pendingHashes = new PendingHashes({
+        client,
+        source,
+        ranked,
+        revision,
+        snapshotStartMs: startedAt,
+        scope,
+      });
     },
   });
-  const { intake, threads, source, ranked: rankedMembers, atLeast } = spooledStream;
-  toClose.push(
+  const { intake, threads, source, ranked: rankedMembers, quorumRevision } = spooledStream;
+  cleanups.push(
     () => threads.close(),
     () => intake.close(),
   );
-  await opening.isSane;
-  const cluster = await opening.cluster;
+  await startupTasks.clockCheck;
+  const cluster = await startupTasks.cluster;
   const sink = makeSink(threads, cluster);
   const draftResult = await storeChunksAndDraftRecord({
-    ...recorded,
+    ...recordOptions,
     cluster,
     intake,
     sink,
@@ -297,9 +308,9 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
       ...buildSourceFacts(options),
       time: spooledStream.time,
       etcd: await withCertificateExpiry(await describeSourceCluster(client, source, rankedMembers), options),
-      revisionAtLeast: Number(atLeast ?? 0n),
+      revisionAtLeast: Number(quorumRevision ?? 0n),
     },
-    prove: async (rows, { revision, compactRevision }) => {
+    verifyRows: async (rows, { revision, compactRevision }) => {
       const answers = (await pendingHashes?.waitForAnswers(compactRevision)) ?? [];
       const voterCount = rankedMembers.filter(({ member }) => !member.isLearner).length;
       const verdict = await compareHashes(
@@ -307,10 +318,10 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
         { rows, revision, compactRevision, voters: voterCount, scope },
         options.signal,
       );
-      warnAboutUnansweredVoters(verdict, rankedMembers, recorded.warn);
+      warnAboutUnansweredVoters(verdict, rankedMembers, recordOptions.warn);
       return verdict;
     },
-    opaqueVerdict: (reason, hashes) =>
+    buildOpaqueVerdict: (reason, hashes) =>
       buildUnverifiedVerdict(`the database was stored as an opaque snapshot: ${reason}`, hashes),
   });
   return { ...draftResult, cluster, sink };
@@ -328,11 +339,11 @@ async function withCertificateExpiry(
 }
 
 function warnAboutUnansweredVoters(
-  { silent = [] }: Verdict,
+  { silent: unansweredVoters = [] }: Verdict,
   ranked: readonly RankedMember[],
   warn: (sentence: string) => void,
 ): void {
-  for (const { member, why: reason } of silent) {
+  for (const { member, why: reason } of unansweredVoters) {
     // Members that were down before the backup began have already been reported.
     const isAlreadyReported = ranked.some(
       (each) => each.member.id === member.id && each.excluded !== undefined,

@@ -40,7 +40,7 @@ for (const version of testedEtcdVersions()) {
       const small = (await backUp()).etcd.database;
       expect(small).toMatchObject({ quotaBytes: QUOTA_BYTES });
       expect(small?.largestPrefixes).toBeUndefined();
-      const client = await etcd.client();
+      const client = await etcd.createClient();
       const fill = async (prefix: string, count: number) => {
         for (let index = 0; index < count; index++)
           await client.txn([{ key: `${prefix}${index}`, value: 'x'.repeat(10_000) }]);

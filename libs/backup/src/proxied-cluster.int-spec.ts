@@ -3,7 +3,14 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connectEtcd, type EtcdConnection } from '@etcd-kloset/etcd';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { describeWith, EtcdCluster, freePorts, requireEtcd, run, TcpProxy } from '@etcd-kloset/testing';
+import {
+  describeWith,
+  EtcdCluster,
+  reserveFreePorts,
+  requireEtcd,
+  run,
+  TcpProxy,
+} from '@etcd-kloset/testing';
 import { followCluster } from '@etcd-kloset/change-log';
 import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { backupCluster } from './backup.ts';
@@ -14,7 +21,7 @@ await describeWith(requireEtcd(), 'a cluster whose members cannot be reached dir
   let revision: number;
   beforeAll(async () => {
     [cluster, test] = await Promise.all([EtcdCluster.start({ members: 3 }), makeTestStore()]);
-    revision = Number(await (await cluster.client()).put('key', 'value'));
+    revision = Number(await (await cluster.createClient()).put('key', 'value'));
   });
   afterAll(() => Promise.all([cluster.stop(), test.remove()]));
 
@@ -41,7 +48,7 @@ await describeWith(requireEtcd(), 'a cluster whose members cannot be reached dir
       try {
         const members = await client.members();
         for (const member of members) await client.status(member);
-        balancer.reset();
+        balancer.resetConnections();
         for (const member of members.toReversed()) {
           // The first call may hit the broken connection, and the second may reach another member.
           const ask = () => client.status(member);
@@ -57,7 +64,7 @@ await describeWith(requireEtcd(), 'a cluster whose members cannot be reached dir
     let stop: () => Promise<unknown>;
     let address: string;
     beforeAll(async () => {
-      address = `127.0.0.1:${(await freePorts(1))[0]!}`;
+      address = `127.0.0.1:${(await reserveFreePorts(1))[0]!}`;
       const flags = ['--endpoints', cluster.endpoints.join(), '--data-dir', `${cluster.folder}/proxy`];
       const listening = ['--listen-addr', address, '--advertise-client-url', address];
       const proxy = spawn(tools.etcd, ['grpc-proxy', 'start', ...flags, ...listening], { stdio: 'ignore' });
@@ -84,8 +91,8 @@ await describeWith(requireEtcd(), 'a cluster whose members cannot be reached dir
       const connection = { endpoints: [address] };
       const following = followCluster({
         connection,
-        inStore: (work) => work(test.cluster),
-        backUp: () => backUp(connection),
+        withStoredCluster: (work) => work(test.cluster),
+        takeFullSnapshot: () => backUp(connection),
         everyMs: 1000,
         signal: AbortSignal.timeout(120_000),
       });

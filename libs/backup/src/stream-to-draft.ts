@@ -42,9 +42,9 @@ export interface MakeDraftOptions extends RecordOptions {
   readonly intake: Intake;
   readonly sink: ChunkSink;
   /** Verifies the rows against the members' hashes. It runs while the rows are being stored. */
-  readonly prove: (rows: RowSequence, file: DecodedFile) => Promise<Verdict>;
+  readonly verifyRows: (rows: RowSequence, file: DecodedFile) => Promise<Verdict>;
   /** Builds the verdict for an opaque snapshot. `hashes` are the members' answers, if any were compared. */
-  readonly opaqueVerdict: (reason: string, hashes: readonly HashAnswer[]) => Verdict;
+  readonly buildOpaqueVerdict: (reason: string, hashes: readonly HashAnswer[]) => Verdict;
   /** The previous snapshot, if the caller has already started to read it. */
   readonly parent?: Promise<ReadParent> | undefined;
   readonly spoolFolder: string | undefined;
@@ -59,15 +59,15 @@ export async function storeChunksAndDraftRecord(options: MakeDraftOptions): Prom
   if (!analysis.decoded) return storeAndDraftOpaqueSnapshot(options, analysis.reason);
 
   const rows = RowRuns.fromShared(RowLog.fromShared(analysis.log), analysis.runs);
-  const pendingVerdict = timeStage(options, 'prove', options.prove(rows, analysis));
+  const pendingVerdict = timeStage(options, 'prove', options.verifyRows(rows, analysis));
   // The verdict is awaited below. If storing fails first, a failure of the verification is irrelevant.
   pendingVerdict.catch(() => undefined);
   const parent = await timeStage(options, 'parent', chooseParent(options, 'rows'));
-  const storingBuckets = storeNonKeyBuckets(cluster, analysis.others, options.isBasis);
+  const bucketChunksPromise = storeNonKeyBuckets(cluster, analysis.others, options.isBasis);
   // A failure to store the rows is reported first.
-  storingBuckets.catch(() => undefined);
+  bucketChunksPromise.catch(() => undefined);
   const storedRows = await timeStage(options, 'store', storeDecodedRows(options, rows, parent));
-  const bucketChunks = await storingBuckets;
+  const bucketChunks = await bucketChunksPromise;
   const verdict = await unlessAborted(pendingVerdict, signal);
   if (verdict.decodingIsWrong) {
     return storeAndDraftOpaqueSnapshot(
@@ -114,13 +114,16 @@ function withLargestPrefixes(options: MakeDraftOptions, rows: RowSequence, file:
  */
 async function storeNonKeyBuckets(
   cluster: Cluster,
-  others: readonly PlainBucket[],
+  nonKeyBuckets: readonly PlainBucket[],
   isBasis = false,
 ): Promise<StoredChunk[]> {
-  const chunks = isBasis
-    ? [others.filter((each) => !isRebuiltBucket(each)), others.filter((each) => isRebuiltBucket(each))]
-    : [others];
-  return Promise.all(chunks.map((buckets) => storeBuckets(cluster, buckets)));
+  const bucketGroups = isBasis
+    ? [
+        nonKeyBuckets.filter((each) => !isRebuiltBucket(each)),
+        nonKeyBuckets.filter((each) => isRebuiltBucket(each)),
+      ]
+    : [nonKeyBuckets];
+  return Promise.all(bucketGroups.map((buckets) => storeBuckets(cluster, buckets)));
 }
 
 /**
@@ -140,11 +143,11 @@ async function storeAndDraftOpaqueSnapshot(
   const parent = await chooseParent(options, 'opaque');
   const blocks = await convertBlocksToRows(
     intake,
-    cluster.ring.idKey(cluster.id, cluster.ring.epoch),
+    cluster.ring.rowHashKey(cluster.id, cluster.ring.epoch),
     spoolFolder ?? tmpdir(),
     signal,
   );
-  const target = buildEncryptionTarget(cluster);
+  const encryptionTarget = buildEncryptionTarget(cluster);
   try {
     const storedRows = await storeRows({
       ...options,
@@ -152,13 +155,13 @@ async function storeAndDraftOpaqueSnapshot(
       parent: parent.chunks,
       parentTables: parent.map?.tables ?? [],
       young: findChunksUnderMinStorageDuration(parent.listing),
-      jobOf: ({ rows, locations: _ }) => ({
+      buildChunkJob: ({ rows, locations: _ }) => ({
         kind: 'blocks',
         spool: intake.spool,
         numbers: rows.main.slice(0, rows.count),
         lengths: rows.length.slice(0, rows.count),
         crcs: rows.crc.slice(0, rows.count),
-        target,
+        target: encryptionTarget,
         level: CHUNK_LEVEL,
       }),
     });
@@ -172,7 +175,7 @@ async function storeAndDraftOpaqueSnapshot(
       statusHash: 0,
       kubernetes: decoded?.kubernetes,
       bucketChunks: [],
-      verdict: options.opaqueVerdict(reason, verdict?.hashKV ?? []),
+      verdict: options.buildOpaqueVerdict(reason, verdict?.hashKV ?? []),
       opaqueReason: reason,
     });
     return { draft, loadTable: storedRows.loadTable };

@@ -154,7 +154,7 @@ await describeWith(requireEtcd(), 'a snapshot saved from a real etcd member', ({
   it(
     'has the hash and row count that etcdutl reports, both when read and when rewritten',
     async () => {
-      const client = await cluster.client();
+      const client = await cluster.createClient();
       for (let round = 0; round < 4; round++) {
         for (let i = 0; i < 50; i++) await client.put(`key-${i}`, 'x'.repeat(i * i * 40));
         await client.delete(`key-${round}`);

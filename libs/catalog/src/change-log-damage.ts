@@ -47,34 +47,38 @@ export function listChangeLogDamage(
         id === next.previous ||
         ((isMergedObjectId(id) || next.previous === undefined) &&
           getIdHourPrefix(id) === getIdHourPrefix(next.previous ?? next.id));
-      return describeDamage(skipped.find(mayContainPreviousSegment)?.reason ?? 'missing', after, to);
+      return buildChangeLogDamage(skipped.find(mayContainPreviousSegment)?.reason ?? 'missing', after, to);
     },
   );
   const corruptSegments = segments.filter(
     (each) => corruptSegmentIds.has(each.id) && recordsEtcdHistory(each),
   );
-  const ranges =
+  const intactRanges =
     corruptSegments.length === 0
       ? []
       : listIntactRanges(timeline, new Set(corruptSegments.map(({ id }) => id)));
-  for (const { to: rangeEnd } of ranges) {
+  for (const { to: rangeEnd } of intactRanges) {
     const nextSegment = corruptSegments.find((each) => each.after <= rangeEnd && rangeEnd < each.to);
-    if (nextSegment !== undefined) damagedRanges.push(describeDamage('corrupt', rangeEnd, nextSegment.to));
+    if (nextSegment !== undefined)
+      damagedRanges.push(buildChangeLogDamage('corrupt', rangeEnd, nextSegment.to));
   }
-  const newestMs = getObservationTimeMs(findNewestSnapshotOrSegment(timeline));
+  const lastObservedAtMs = getObservationTimeMs(findNewestSnapshotOrSegment(timeline));
   const lastSkippedObject = skipped.findLast(
-    ({ id, modified }) => Math.min(+parseIdTime(id), +modified) > newestMs,
+    ({ id, modified }) => Math.min(+parseIdTime(id), +modified) > lastObservedAtMs,
   );
   if (isCurrentTimeline && lastSkippedObject !== undefined)
-    damagedRanges.push(describeDamage(lastSkippedObject.reason, getHighestRevision(timeline), undefined));
+    damagedRanges.push(
+      buildChangeLogDamage(lastSkippedObject.reason, getHighestRevision(timeline), undefined),
+    );
   return damagedRanges.sort((a, b) => a.after - b.after);
 }
 
-function describeDamage(
+function buildChangeLogDamage(
   kind: ChangeLogDamage['kind'],
   after: number,
   to: number | undefined,
 ): ChangeLogDamage {
-  const part = to === undefined ? `after revision ${after}` : `with ${formatRevisionSpan({ after, to })}`;
-  return { kind, after, to, message: `the part of the change log ${part} ${VERDICTS[kind]}` };
+  const revisionRangeText =
+    to === undefined ? `after revision ${after}` : `with ${formatRevisionSpan({ after, to })}`;
+  return { kind, after, to, message: `the part of the change log ${revisionRangeText} ${VERDICTS[kind]}` };
 }

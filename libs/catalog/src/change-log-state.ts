@@ -30,10 +30,10 @@ import {
   findNewerSegmentsWithoutBase,
   findNewestSnapshotOrSegment,
   findSegmentsWithoutBase,
-  isImport,
+  isImportedFileTimeline,
   readRecentHistory,
 } from './current-timeline.ts';
-import { findKnownDamage } from './known-damage.ts';
+import { findKnownDamagedIds } from './known-damage.ts';
 import { readSnapshotCatalog } from './restore-point-catalog.ts';
 
 /** The last write that can be restored from a snapshot and the change log after it. */
@@ -94,8 +94,10 @@ export async function readChangeLogState(
       follower: undefined,
     };
   const damagedIds =
-    timeline.segments.length === 0 ? new Set<string>() : await findKnownDamage(cluster, [timeline], signal);
-  const { revision, time, unusable, damage, disagreement } = findTimelineEnd(
+    timeline.segments.length === 0
+      ? new Set<string>()
+      : await findKnownDamagedIds(cluster, [timeline], signal);
+  const { revision, time, unusable, damage, disagreement } = findRestorableTimelineEnd(
     history,
     timeline,
     timeline.snapshots.at(-1)!,
@@ -103,12 +105,12 @@ export async function readChangeLogState(
     true,
   );
   // If there are no recent segments, read older ones, so that a follower that died before the latest snapshot is still reported.
-  const follower = findFollowerLiveness(
+  const followerLiveness = findFollowerLiveness(
     history.segments.length > 0
       ? history.segments
       : await readNewestSegments(cluster, new Date(Date.now() - KEEP_CHANGE_LOG_MS), signal),
   );
-  return { revision, time, unusable, damage, disagreement, follower };
+  return { revision, time, unusable, damage, disagreement, follower: followerLiveness };
 }
 
 export function readHistorySinceLatestSnapshot(
@@ -125,14 +127,14 @@ export function readHistorySinceLatestSnapshot(
 }
 
 /**
- * @param damaged ids of the segments whose rows are known to be corrupt
+ * @param damagedIds ids of the segments whose rows are known to be corrupt
  * @param isCurrent whether everything newer in the store is expected to belong to this timeline
  */
-function findTimelineEnd(
+function findRestorableTimelineEnd(
   history: StoredHistory,
   timeline: Timeline,
   base: SnapshotSummary,
-  damaged: ReadonlySet<string>,
+  damagedIds: ReadonlySet<string>,
   isCurrent: boolean,
 ): TimelineEnd {
   const timelineSegments = timeline.segments;
@@ -140,13 +142,13 @@ function findTimelineEnd(
     segments,
     reached: reachedRevision,
     retractedBy,
-  } = planReplay(base, Infinity, timelineSegments, damaged);
+  } = planReplay(base, Infinity, timelineSegments, damagedIds);
   const lastSegment =
     segments.at(-1) ??
     timelineSegments.find(
       (each) => each.to === reachedRevision && each.after < reachedRevision && recordsEtcdHistory(each),
     );
-  const damage = listChangeLogDamage(history, timeline, isCurrent, damaged).filter(
+  const damage = listChangeLogDamage(history, timeline, isCurrent, damagedIds).filter(
     ({ after }) => after >= reachedRevision,
   );
   const findUnusableReason = (): string | undefined => {
@@ -176,7 +178,7 @@ function findTimelineEnd(
 }
 
 /**
- * Like {@link findTimelineEnd}, but also reads the rows of every segment that a restore would replay, so that the
+ * Like {@link findRestorableTimelineEnd}, but also reads the rows of every segment that a restore would replay, so that the
  * result is certain to be intact.
  */
 export async function findIntactTimelineEnd(
@@ -189,7 +191,8 @@ export async function findIntactTimelineEnd(
     const unreadSegments = planReplay(base, Infinity, timeline.segments, damagedIds).segments.filter(
       ({ id }) => !readIds.has(id),
     );
-    if (unreadSegments.length === 0) return findTimelineEnd(history, timeline, base, damagedIds, isCurrent);
+    if (unreadSegments.length === 0)
+      return findRestorableTimelineEnd(history, timeline, base, damagedIds, isCurrent);
     for await (const { head, chunk } of readChunksOfSegments(cluster, unreadSegments, signal)) {
       readIds.add(head.id);
       if (chunk === undefined) damagedIds.add(head.id);
@@ -204,7 +207,7 @@ export function findFollowerLiveness(segments: readonly SegmentOutline[]): Follo
   const newestSegment = observedSegments.at(-1);
   if (newestSegment === undefined) return undefined;
   const findLatestTime = (times: readonly (number | undefined)[]): Date =>
-    new Date(times.reduce((most: number, each = 0) => Math.max(most, each), 0));
+    new Date(times.reduce((latestMs: number, each = 0) => Math.max(latestMs, each), 0));
   return {
     upToDateAt: findLatestTime([
       observedSegments[0]!.connectedAt,
@@ -233,7 +236,8 @@ export async function findNewestWriteAfterSnapshot(
     ? await readTimelinesAndAllSegments(cluster, [summary], signal)
     : undefined;
   const timelineEnd =
-    recentHistory && findTimelineEnd(recentHistory, recentHistory.timelines[0]!, summary, new Set(), true);
+    recentHistory &&
+    findRestorableTimelineEnd(recentHistory, recentHistory.timelines[0]!, summary, new Set(), true);
   const toNewestWrite = ({ segments, reached }: ReturnType<typeof planReplay>): NewestWrite | undefined =>
     segments.length === 0 ? undefined : { revision: reached, time: getLastWriteTime(segments.at(-1)!) };
   if (timelineEnd !== undefined && timelineEnd.unusable === undefined)
@@ -248,28 +252,34 @@ export async function findNewestWriteAfterSnapshot(
   const currentTimeline = findCurrentTimeline(history.timelines);
   if (currentTimeline === undefined || findNewerImport(history.timelines, currentTimeline)?.id === summary.id)
     return undefined;
-  const pieces = isImport(currentTimeline)
+  const snapshotsAndSegments = isImportedFileTimeline(currentTimeline)
     ? findNewerSegmentsWithoutBase(history, currentTimeline)
     : [findNewestSnapshotOrSegment(currentTimeline), ...findSegmentsWithoutBase(history, 0)];
-  const newestPiece = pieces.toSorted(compareByObservationTime).at(-1);
-  if (newestPiece === undefined) return undefined;
-  const revision = getLastRevision(newestPiece);
+  const newestSnapshotOrSegment = snapshotsAndSegments.toSorted(compareByObservationTime).at(-1);
+  if (newestSnapshotOrSegment === undefined) return undefined;
+  const revision = getLastRevision(newestSnapshotOrSegment);
   // An imported file that ends with the same revision as the stored history has the same data, so no write is left out.
   if (
     !isFromRunningCluster &&
-    (revision === 1 || checkpointsMatch(findEndCheckpoint(newestPiece), findEndCheckpoint(summary))) &&
+    (revision === 1 ||
+      checkpointsMatch(findEndCheckpoint(newestSnapshotOrSegment), findEndCheckpoint(summary))) &&
     revision === getLastRevision(summary)
   )
     return undefined;
   const lastWriteSegment = history.segments.findLast(({ after, to }) => to === revision && after < to);
-  const time =
+  const lastWriteTime =
     lastWriteSegment === undefined
-      ? new Date(getObservationTimeMs(newestPiece))
+      ? new Date(getObservationTimeMs(newestSnapshotOrSegment))
       : getLastWriteTime(lastWriteSegment);
   return {
     revision,
-    time,
-    unusable: findTimelineEnd(history, currentTimeline, currentTimeline.snapshots.at(-1)!, new Set(), true)
-      .unusable,
+    time: lastWriteTime,
+    unusable: findRestorableTimelineEnd(
+      history,
+      currentTimeline,
+      currentTimeline.snapshots.at(-1)!,
+      new Set(),
+      true,
+    ).unusable,
   };
 }

@@ -28,7 +28,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { readClusterStates, type StatusOptions } from './cluster-state.ts';
-import { type HostFilesSearch, searchHostFiles } from './problems/host-files.ts';
+import { type HostFilesSearch, searchSnapshotsForHostFiles } from './problems/host-files.ts';
 
 const HOUR = 3_600_000;
 const now = new Date('2026-11-24T20:00:00Z');
@@ -252,7 +252,10 @@ describe('the state of a cluster', () => {
     for (let hours = 48; hours > 30; hours--) await report(hours, { type: 'check', sound: hours === 31 });
     const writer = createCredentialRing(issueWriterCredential(bundle));
     const own = createOwnerRing(createMasterBundle());
-    const thief = { ...cluster, ring: { ...writer, keeperKey: () => own.keeperKey(1) } };
+    const thief = {
+      ...cluster,
+      ring: { ...writer, maintenancePrivateKey: () => own.maintenancePrivateKey(1) },
+    };
     await report(1, drill, thief);
     expect(await state(1, { maxDrillAgeMs: 51 * HOUR })).toMatchObject({
       drillState: 'ok',
@@ -294,7 +297,7 @@ describe('the host files of a Kubernetes cluster', () => {
     let search: HostFilesSearch | undefined;
     const backUp = async (hours: number, key: string): Promise<unknown[]> => {
       const { id } = await put(hours, 'proven', 'cluster', ofKubernetes(PEER_URL, key));
-      search = await searchHostFiles(cluster, id, search);
+      search = await searchSnapshotsForHostFiles(cluster, id, search);
       return [search.problem, ...(await listWarnings())];
     };
     const missing = ['missing', expect.stringContaining('lost hosts cannot be replaced')];

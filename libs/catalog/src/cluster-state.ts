@@ -84,7 +84,7 @@ export async function readStoreStatus(
   const { now, previous } = options;
   const selectedName = options.cluster && (await resolveClusterName(store, ring, options.cluster));
   // This throws for a cluster that the key does not cover, before anything is read.
-  if (selectedName !== undefined) ring.clusterIdOf(selectedName);
+  if (selectedName !== undefined) ring.getClusterId(selectedName);
   const selectedClusters = (await listClusters(store, ring)).filter(
     ({ name }) => selectedName === undefined || name === selectedName,
   );
@@ -112,19 +112,19 @@ export async function readStoreStatus(
       expiringLock ? { cluster, ...expiringLock } : [],
     ),
   };
-  const list = listProblems({ clusters, stores: [storeEvidence] }, { now, previous });
+  const problemList = listProblems({ clusters, stores: [storeEvidence] }, { now, previous });
   return {
-    list,
+    list: problemList,
     clusters: clusters.map((evidence): ClusterState => {
       const cluster = evidenceByCluster.get(evidence.name)!;
       return {
         ...cluster,
         cluster: evidence.name,
         ageMs: cluster.restorable && +now - Date.parse(cluster.restorable.time),
-        state: getRpoState(list, evidence.name),
-        drillState: getDrillState(list, evidence),
+        state: getRpoState(problemList, evidence.name),
+        drillState: getDrillState(problemList, evidence),
         follower: evidence.follower,
-        health: assessHealth(list, evidence),
+        health: assessHealth(problemList, evidence),
       };
     }),
   };

@@ -17,7 +17,7 @@ import {
   type Timeline,
 } from '@etcd-kloset/kloset';
 
-export function isImport({ snapshots }: Pick<Timeline, 'snapshots'>): boolean {
+export function isImportedFileTimeline({ snapshots }: Pick<Timeline, 'snapshots'>): boolean {
   return snapshots[0]!.etcd.clusterId === undefined;
 }
 
@@ -42,7 +42,7 @@ export function getHighestRevision(timeline: Timeline): number {
 /** @returns the last import if no snapshot was taken from a running cluster */
 export function findCurrentTimeline(timelines: readonly Timeline[]): Timeline | undefined {
   const liveTimelines = timelines
-    .filter((each) => !isImport(each))
+    .filter((each) => !isImportedFileTimeline(each))
     .map((timeline) => ({ timeline, newest: findNewestSnapshotOrSegment(timeline) }));
   // Version 0.1 recorded nothing that could reveal a wrong clock, so its timelines keep the order of their snapshots
   // and are not sorted by time.
@@ -58,13 +58,19 @@ export function findNewerImport(
   timelines: readonly Timeline[],
   current: Timeline,
 ): SnapshotSummary | undefined {
-  const importedSnapshot = timelines.findLast(isImport)?.snapshots[0];
-  if (importedSnapshot === undefined || isImport(current) || importedSnapshot.insteadOf !== undefined)
+  const importedSnapshot = timelines.findLast(isImportedFileTimeline)?.snapshots[0];
+  if (
+    importedSnapshot === undefined ||
+    isImportedFileTimeline(current) ||
+    importedSnapshot.insteadOf !== undefined
+  )
     return undefined;
   const isLater =
     getObservationTimeMs(importedSnapshot) > getObservationTimeMs(findNewestSnapshotOrSegment(current));
   return isLater &&
-    timelines.every((each) => isImport(each) || getHighestRevision(each) < importedSnapshot.revision)
+    timelines.every(
+      (each) => isImportedFileTimeline(each) || getHighestRevision(each) < importedSnapshot.revision,
+    )
     ? importedSnapshot
     : undefined;
 }
@@ -88,11 +94,11 @@ export function findNewerSegmentsWithoutBase(
   history: StoredHistory,
   timeline: Timeline,
 ): StoredHistory['segments'] {
-  const newestPiece = findNewestSnapshotOrSegment(timeline);
+  const newestSnapshotOrSegment = findNewestSnapshotOrSegment(timeline);
   return findSegmentsWithoutBase(history, 0).filter(
     (each) =>
-      getObservationTimeMs(each) > getObservationTimeMs(newestPiece) ||
-      (isImport(timeline) && each.to > getLastRevision(newestPiece)),
+      getObservationTimeMs(each) > getObservationTimeMs(newestSnapshotOrSegment) ||
+      (isImportedFileTimeline(timeline) && each.to > getLastRevision(newestSnapshotOrSegment)),
   );
 }
 
@@ -104,9 +110,9 @@ export function describeUncertainTimelineOrder(
   { segments }: StoredHistory,
   timeline: Timeline,
 ): string | undefined {
-  const newestMs = getObservationTimeMs(findNewestSnapshotOrSegment(timeline));
+  const lastObservedAtMs = getObservationTimeMs(findNewestSnapshotOrSegment(timeline));
   const possiblyNewerSegments = segments.filter(
-    (each) => getObservationTimeMs(each) <= newestMs && newestMs < (each.connectedAt ?? 0),
+    (each) => getObservationTimeMs(each) <= lastObservedAtMs && lastObservedAtMs < (each.connectedAt ?? 0),
   );
   return possiblyNewerSegments.every((each) => timeline.segments.includes(each))
     ? undefined

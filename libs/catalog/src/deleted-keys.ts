@@ -59,8 +59,15 @@ export async function listDeletedKeys(
   const currentRange = ranges.findLast(({ isCurrentTimeline }) => isCurrentTimeline);
   if (currentRange === undefined)
     return { items: [], truncated: false, recreatedCount: 0, newestWriteAt: undefined };
-  const { since, until, routine, recreated = false, matches, limit } = query;
-  const findTime = createWriteTimeLookup(currentRange.timeline);
+  const {
+    since,
+    until,
+    routine: includesRoutineDeletions,
+    recreated: includesRecreatedKeys = false,
+    matches,
+    limit,
+  } = query;
+  const findWriteTime = createWriteTimeLookup(currentRange.timeline);
   const latestSnapshot = currentRange.snapshots.at(-1)!;
   const candidateViews = chooseViewsWithDeletions(currentRange.timeline, query).reverse();
   const deletedObjects = new Map<string, DeletedObject>();
@@ -73,18 +80,24 @@ export async function listDeletedKeys(
       const classifyViewKey = (key: string) => classifyKey(key, view.kubernetes);
       const isCandidate = (key: string): boolean =>
         !deletedObjects.has(key) &&
-        (routine || classifyViewKey(key) !== 'routine') &&
+        (includesRoutineDeletions || classifyViewKey(key) !== 'routine') &&
         matches(key, view.kubernetes);
       const deletedKeys =
-        (await view.deleted?.((key) => isCandidate(key) || classifyViewKey(key) === 'namespace', true)) ?? [];
+        (await view.listDeletedKeys?.(
+          (key) => isCandidate(key) || classifyViewKey(key) === 'namespace',
+          true,
+        )) ?? [];
       // The newest deletion comes first, so a namespace precedes the objects that were deleted with it.
-      for (const { entry, at: deletionRevision } of deletedKeys.toSorted((a, b) => b.at - a.at)) {
+      for (const { entry, deletionRevision } of deletedKeys.toSorted(
+        (a, b) => b.deletionRevision - a.deletionRevision,
+      )) {
         const { name, namespace } = parseObjectKey(entry.latin1, view.kubernetes) ?? {};
         const category = classifyViewKey(entry.latin1);
         if (category === 'namespace') deletedNamespaces.add(name);
         if (!isCandidate(entry.latin1)) continue;
-        if (!routine && category === 'workload' && !deletedNamespaces.has(namespace)) continue;
-        const deletedAt = findTime(deletionRevision)!;
+        if (!includesRoutineDeletions && category === 'workload' && !deletedNamespaces.has(namespace))
+          continue;
+        const deletedAt = findWriteTime(deletionRevision)!;
         if (deletedAt.time < since || (until !== undefined && deletedAt.time > until)) continue;
         deletedObjects.set(entry.latin1, {
           entry,
@@ -113,7 +126,7 @@ export async function listDeletedKeys(
   }
   const objects = [...deletedObjects.values()];
   const items = objects
-    .filter(({ isRecreated }) => recreated || !isRecreated)
+    .filter(({ isRecreated }) => includesRecreatedKeys || !isRecreated)
     .sort((a, b) => b.deletedRevision - a.deletedRevision);
   return {
     items: items.slice(0, limit),
@@ -145,8 +158,8 @@ function chooseViewsWithDeletions(
 ): { snapshot: string; revision: number | undefined }[] {
   let coveredRevision = -Infinity;
   return snapshots.flatMap((snapshot, index) => {
-    const target = snapshots[index + 1]?.revision ?? Infinity;
-    const plan = planReplay(snapshot, target, segments);
+    const nextSnapshotRevision = snapshots[index + 1]?.revision ?? Infinity;
+    const plan = planReplay(snapshot, nextSnapshotRevision, segments);
     const lastSegment = plan.segments.findLast((segment) => mayHaveDeletions(segment, query));
     // If no change log leads to a snapshot, only the snapshot knows the deletions that etcd had not yet compacted.
     const takenAt = Date.parse(snapshot.time);
@@ -155,7 +168,10 @@ function chooseViewsWithDeletions(
     coveredRevision = plan.reached;
     if (snapshot.encoding !== 'rows' || (lastSegment === undefined && !isOnlySource)) return [];
     return [
-      { snapshot: snapshot.id, revision: lastSegment && Math.min(lastSegment.to, plan.reached, target) },
+      {
+        snapshot: snapshot.id,
+        revision: lastSegment && Math.min(lastSegment.to, plan.reached, nextSnapshotRevision),
+      },
     ];
   });
 }

@@ -29,34 +29,34 @@ export async function findExpiringLock(
   snapshot: string,
   now: Date,
 ): Promise<Pick<ExpiringLock, 'until'> | undefined> {
-  const { storage, created } = cluster.store;
-  const { lock } = storage;
-  if (lock === undefined || !(await usesObjectLocks(cluster.store))) return undefined;
-  const periodMs = lock.requestedTerms && lock.requestedTerms.days * DAY_MS;
+  const { storage, created: storeCreatedAt } = cluster.store;
+  const { lock: objectLockApi } = storage;
+  if (objectLockApi === undefined || !(await usesObjectLocks(cluster.store))) return undefined;
+  const lockPeriodMs = objectLockApi.requestedTerms && objectLockApi.requestedTerms.days * DAY_MS;
   try {
     const { needs: neededObjects = [] } =
       (await ignoreObjectError(readRecordWithoutDecrypting(cluster, snapshot))) ?? {};
-    const names = [
+    const sampledObjectNames = [
       STORE_FILE,
       ...configs.slice(-1).map((number) => clusterConfigObjectName(cluster.id, Number(number))),
       ...neededObjects
         .slice(0, SAMPLED_OBJECTS)
         .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest)),
     ];
-    const locks = await Promise.all(names.map((name) => lock.getLock(name)));
+    const locks = await Promise.all(sampledObjectNames.map((name) => objectLockApi.getLock(name)));
     const earliestExpiry = Math.min(...locks.map((state) => state?.until?.getTime() ?? Infinity));
     // Writers cannot read a bucket's default lock period, so its upper bound is used instead: the time from the store's
     // creation to the earliest lock expiry.
     const warnBeforeExpiryMs =
-      periodMs === undefined
-        ? Math.min(2 * DAY_MS, (earliestExpiry - Date.parse(created)) / 4)
-        : Math.min(7 * DAY_MS, periodMs / 4);
+      lockPeriodMs === undefined
+        ? Math.min(2 * DAY_MS, (earliestExpiry - Date.parse(storeCreatedAt)) / 4)
+        : Math.min(7 * DAY_MS, lockPeriodMs / 4);
     return earliestExpiry - +now < warnBeforeExpiryMs
       ? { until: new Date(earliestExpiry).toISOString() }
       : undefined;
   } catch (error) {
     if (!isStorageError(error) || error.retryable) throw error;
-    const mayExpire = periodMs !== undefined && +now - Date.parse(created) > 0.75 * periodMs;
+    const mayExpire = lockPeriodMs !== undefined && +now - Date.parse(storeCreatedAt) > 0.75 * lockPeriodMs;
     return mayExpire ? { until: undefined } : undefined;
   }
 }

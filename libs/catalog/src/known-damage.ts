@@ -17,22 +17,24 @@ const READS_AT_ONCE = 16;
  * @returns ids of snapshots and segments
  * @throws StorageError; the signal's reason
  */
-export async function findKnownDamage(
+export async function findKnownDamagedIds(
   cluster: Cluster,
   timelines: readonly Timeline[],
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
   const listing = await listClusterObjects(cluster, signal);
   const damagedDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
-  const snapshots = timelines.flatMap((timeline) => timeline.snapshots.map(({ id }) => id)).sort();
+  const snapshotIds = timelines.flatMap((timeline) => timeline.snapshots.map(({ id }) => id)).sort();
   const isDamaged = (id: string): Promise<boolean> => isSnapshotDamaged(cluster, listing, damagedDigests, id);
   const hasSignOfDamage =
     damagedDigests.size > 0 ||
     (await readNewestReports(cluster, listing.markers.report, ['check'])).check?.['sound'] === false ||
-    (snapshots.length > 0 && (await isDamaged(snapshots.at(-1)!)));
-  const isDamagedByIndex = hasSignOfDamage ? await mapConcurrently(snapshots, READS_AT_ONCE, isDamaged) : [];
+    (snapshotIds.length > 0 && (await isDamaged(snapshotIds.at(-1)!)));
+  const isDamagedByIndex = hasSignOfDamage
+    ? await mapConcurrently(snapshotIds, READS_AT_ONCE, isDamaged)
+    : [];
   return new Set([
-    ...snapshots.filter((_, index) => isDamagedByIndex[index]),
+    ...snapshotIds.filter((_, index) => isDamagedByIndex[index]),
     ...timelines.flatMap(({ segments }) =>
       segments.filter(({ digest }) => damagedDigests.has(digest)).map(({ id }) => id),
     ),

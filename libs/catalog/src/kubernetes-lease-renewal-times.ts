@@ -44,7 +44,7 @@ async function readLeaseRenewals(
   signal: AbortSignal | undefined,
 ): Promise<readonly Renewal[]> {
   const view = await viewSnapshot(snapshot, { signal });
-  const { from } = getRevisionRange(snapshot.summary);
+  const { from: oldestRevision } = getRevisionRange(snapshot.summary);
   const leases: KeyEntry[] = [];
   for (const prefix of view.kubernetes) {
     const range = { prefix: Buffer.from(`${prefix}leases/`, 'latin1'), signal };
@@ -52,10 +52,12 @@ async function readLeaseRenewals(
   }
   const busiestLeases = leases.sort((a, b) => b.version - a.version).slice(0, MAX_LEASES);
   const versions: KeyVersion[] = [];
-  for (const { key } of busiestLeases) versions.push(...(await view.versions(key)));
-  const leaseVersions = versions.filter(({ isDeleted, modRevision }) => !isDeleted && modRevision >= from);
+  for (const { key } of busiestLeases) versions.push(...(await view.listKeyVersions(key)));
+  const leaseVersions = versions.filter(
+    ({ isDeleted, modRevision }) => !isDeleted && modRevision >= oldestRevision,
+  );
   const renewals: Renewal[] = [];
-  await view.read(
+  await view.readValues(
     leaseVersions,
     (at, value) => {
       const time = Date.parse(readRenewTime(value) ?? '');

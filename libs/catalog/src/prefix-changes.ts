@@ -49,19 +49,19 @@ export async function* listPrefixChanges(
     upTo: number,
   ): AsyncGenerator<PrefixChanges, [number, string]> {
     let [reachedRevision, afterTime] = [base.revision, base.time];
-    for await (const segment of changeLog.segments(base, upTo, signal)) {
+    for await (const segment of changeLog.iterateSegmentKeysSince(base, upTo, signal)) {
       const counter = new ChangeCounter(prefix, segment.after, segment.to);
       const rows = decodeRowsPayload(segment.index, undefined);
-      for (let row = 0; row < rows.count; row++) counter.add(rows, row);
+      for (let row = 0; row < rows.count; row++) counter.countRowIfMatching(rows, row);
       const untilTime = getLastWriteTime(segment.head).toISOString();
-      yield* counter.result({ summary: base, after: afterTime, until: untilTime });
+      yield* counter.toPrefixChanges({ summary: base, after: afterTime, until: untilTime });
       [reachedRevision, afterTime] = [segment.to, untilTime];
     }
     return [reachedRevision, afterTime];
   }
 
   let previousSnapshot: SnapshotSummary | undefined;
-  let previousChunks = new Set<string>();
+  let previousChunkDigests = new Set<string>();
   for await (const { summary, map } of readSnapshotRecords({ cluster, summaries, signal })) {
     if (summary.encoding !== 'rows') continue;
     const continuesPreviousTimeline =
@@ -77,19 +77,19 @@ export async function* listPrefixChanges(
       : [summary.compactRevision, undefined];
     if (sinceRevision < summary.revision) {
       const rowChunks = map.rowChunks.filter(
-        ({ digest }) => !continuesPreviousTimeline || !previousChunks.has(digest),
+        ({ digest }) => !continuesPreviousTimeline || !previousChunkDigests.has(digest),
       );
       const counter = new ChangeCounter(prefix, sinceRevision, summary.revision);
       await forEachKeyRow(
         { cluster: clusterWithSignal, map: { ...map, rowChunks } },
         createTableLoader(clusterWithSignal, map.tables),
-        (rows, row) => counter.add(rows, row),
+        (rows, row) => counter.countRowIfMatching(rows, row),
         signal,
       );
-      yield* counter.result({ summary, after: afterTime, until: summary.time });
+      yield* counter.toPrefixChanges({ summary, after: afterTime, until: summary.time });
     }
     previousSnapshot = summary;
-    previousChunks = new Set(map.rowChunks.map(({ digest }) => digest));
+    previousChunkDigests = new Set(map.rowChunks.map(({ digest }) => digest));
   }
   if (previousSnapshot !== undefined) yield* listChangeLogChanges(previousSnapshot, Infinity);
 }
@@ -109,8 +109,8 @@ class ChangeCounter {
     this.#to = to;
   }
 
-  add(rows: DecodedRows, row: number): void {
-    const revision = rows.main(row);
+  countRowIfMatching(rows: DecodedRows, row: number): void {
+    const revision = rows.mainRevision(row);
     if (revision <= this.#after || revision > this.#to) return;
     const key = rows.userKey(row);
     if (key === undefined || !startsWith(key, 0, key.length, this.#prefix)) return;
@@ -123,7 +123,7 @@ class ChangeCounter {
   }
 
   /** @returns an empty list if nothing changed */
-  result(period: Pick<PrefixChanges, 'summary' | 'after' | 'until'>): readonly PrefixChanges[] {
+  toPrefixChanges(period: Pick<PrefixChanges, 'summary' | 'after' | 'until'>): readonly PrefixChanges[] {
     return this.#counts.to === 0
       ? []
       : [{ ...period, ...this.#counts, largestDeletion: this.#largestDeletion }];

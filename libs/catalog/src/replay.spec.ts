@@ -121,7 +121,7 @@ describe('replaying a change log without timeline numbers', () => {
     await put(30, 50, { compacted: [48, 45] });
     const key = Buffer.from('/k/0');
     const revisionsIn = async (view: KeyView): Promise<number[]> =>
-      (await view.versions(key)).map(({ modRevision }) => modRevision).sort();
+      (await view.listKeyVersions(key)).map(({ modRevision }) => modRevision).sort();
     const inFile = async (moment: OpenedSnapshot): Promise<number[]> => {
       const { file } = await restoreToFile(moment, path.join(scratch.folder, 'compacted.db'));
       const view = await viewFile(file);
@@ -263,8 +263,8 @@ describe('replaying a change log without timeline numbers', () => {
     const { revision } = await restoreToFile(moment, path.join(scratch.folder, 'restored.db'));
     expect(revision).toBe(70);
     const view = await viewSnapshot(snapshot, { revision: 70 });
-    const [entry] = await view.versions(Buffer.from('/large'));
-    await view.read([entry!], (_, value) => expect(Buffer.compare(large, value)).toBe(0));
+    const [entry] = await view.listKeyVersions(Buffer.from('/large'));
+    await view.readValues([entry!], (_, value) => expect(Buffer.compare(large, value)).toBe(0));
     expect.assertions(3);
   });
 });

@@ -17,14 +17,14 @@ import {
   findCurrentTimeline,
   findNewerImport,
   findNewestSnapshotOrSegment,
-  isImport,
+  isImportedFileTimeline,
   readRecentHistory,
 } from './current-timeline.ts';
-import { findKnownDamage } from './known-damage.ts';
+import { findKnownDamagedIds } from './known-damage.ts';
 import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import { readSnapshotCatalog } from './restore-point-catalog.ts';
 
-export async function resolveNewestWrite(
+export async function resolveNewestRestorePoint(
   namedSnapshot: NamedSnapshot,
   signal: AbortSignal | undefined,
 ): Promise<Resolved> {
@@ -67,17 +67,19 @@ export async function resolveNewestWrite(
 
   let base = latestSnapshot;
   if (
-    (await findKnownDamage(cluster, [{ ...timeline, snapshots: [latestSnapshot] }], signal)).has(
+    (await findKnownDamagedIds(cluster, [{ ...timeline, snapshots: [latestSnapshot] }], signal)).has(
       latestSnapshot.id,
     )
   ) {
     history = await readTimelinesAndAllSegments(cluster, (await readSnapshotCatalog(cluster)).intact, signal);
     timeline = findCurrentTimeline(history.timelines)!;
-    const damagedIds = await findKnownDamage(cluster, [timeline], signal);
+    const damagedIds = await findKnownDamagedIds(cluster, [timeline], signal);
     base = timeline.snapshots.findLast(({ id }) => !damagedIds.has(id)) ?? latestSnapshot;
   }
-  const end = await findIntactTimelineEnd(cluster, [history, timeline, base, true], signal);
-  return toRestorePoint(end, [...listNewestWriteWarnings(history, timeline, latestSnapshot, end)]);
+  const timelineEnd = await findIntactTimelineEnd(cluster, [history, timeline, base, true], signal);
+  return toRestorePoint(timelineEnd, [
+    ...listNewestWriteWarnings(history, timeline, latestSnapshot, timelineEnd),
+  ]);
 }
 
 /** Returns the intact snapshots together with the named one, which may be forgotten or incomplete. */
@@ -97,16 +99,16 @@ function* listNewestWriteWarnings(
   latest: SnapshotSummary,
   end: TimelineEnd,
 ): Generator<string> {
-  const newestPiece = findNewestSnapshotOrSegment(timeline);
+  const newestSnapshotOrSegment = findNewestSnapshotOrSegment(timeline);
   if (end.revision < getLastRevision(latest))
     yield `snapshot ${latest.id} has newer writes, but an object that it needs is missing or corrupt`;
-  else if (end.revision > getLastRevision(newestPiece))
-    yield `etcd was last seen at revision ${getLastRevision(newestPiece)}. The later revisions up to ${end.revision} may have been undone since`;
-  const importedSnapshot = timelines.findLast(isImport)?.snapshots[0];
+  else if (end.revision > getLastRevision(newestSnapshotOrSegment))
+    yield `etcd was last seen at revision ${getLastRevision(newestSnapshotOrSegment)}. The later revisions up to ${end.revision} may have been undone since`;
+  const importedSnapshot = timelines.findLast(isImportedFileTimeline)?.snapshots[0];
   if (
     importedSnapshot !== undefined &&
-    !isImport(timeline) &&
-    getObservationTimeMs(importedSnapshot) > getObservationTimeMs(newestPiece) &&
+    !isImportedFileTimeline(timeline) &&
+    getObservationTimeMs(importedSnapshot) > getObservationTimeMs(newestSnapshotOrSegment) &&
     getLastRevision(importedSnapshot) !== end.revision
   )
     yield `the imported file ${importedSnapshot.id} has a later time, but nothing shows that it has newer writes. Name it to restore it`;

@@ -15,7 +15,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { newStore, sampleSummary } from '@etcd-kloset/kloset/testing';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
-import { findKnownDamage } from './known-damage.ts';
+import { findKnownDamagedIds } from './known-damage.ts';
 import { resolveRestorePoint, type RestorePointRequest } from './resolve-restore-point.ts';
 import { readRestorePoints } from './restore-point-catalog.ts';
 
@@ -134,7 +134,7 @@ it('the catalog finds the recorded damage of an older snapshot while the newest 
   const older = await putSnapshot(2);
   await putSnapshot(1, { revision: 130, parent: older.id });
   const { timelines } = (await readRestorePoints(cluster)).history;
-  expect([...(await findKnownDamage(cluster, timelines, undefined))]).toEqual([]);
+  expect([...(await findKnownDamagedIds(cluster, timelines, undefined))]).toEqual([]);
   await putDamageNote(cluster, { type: 'damaged', objects: [older.digest] }, new Date());
-  expect([...(await findKnownDamage(cluster, timelines, undefined))]).toEqual([older.id]);
+  expect([...(await findKnownDamagedIds(cluster, timelines, undefined))]).toEqual([older.id]);
 });

@@ -26,9 +26,9 @@ import {
   findAmbiguousLatestWarning,
   requireUnambiguousLatest,
 } from '@etcd-kloset/restore';
-import { resolveNewestWrite } from './resolve-newest-write.ts';
-import { resolveRevision } from './resolve-revision.ts';
-import { resolveTime } from './resolve-time.ts';
+import { resolveNewestRestorePoint } from './resolve-newest-write.ts';
+import { resolveRestorePointAtRevision } from './resolve-revision.ts';
+import { resolveRestorePointAtTime } from './resolve-time.ts';
 import { readSnapshotCatalog } from './restore-point-catalog.ts';
 import { type RevisionAtTime } from './revision-at-time.ts';
 
@@ -114,11 +114,11 @@ async function resolveUnconfirmedRestorePoint(
   if (isLatest && !isPointInTime) await requireUnambiguousLatest(namedSnapshot);
   const resolvedPoint: Resolved =
     time === 'now'
-      ? await resolveNewestWrite(namedSnapshot, signal)
+      ? await resolveNewestRestorePoint(namedSnapshot, signal)
       : time !== undefined
-        ? await resolveTime(namedSnapshot, time, signal)
+        ? await resolveRestorePointAtTime(namedSnapshot, time, signal)
         : revision !== undefined && isLatest
-          ? await resolveRevision(namedSnapshot, revision, signal)
+          ? await resolveRestorePointAtRevision(namedSnapshot, revision, signal)
           : { snapshot: id, revision, at: undefined, warnings: [] };
   const snapshotWarnings =
     isLatest && isPointInTime
@@ -170,10 +170,12 @@ async function listHistoryWarnings({ cluster, summary }: NamedSnapshot): Promise
     .map(({ id }) => `the record of snapshot ${id} cannot be read, so newer writes may be left out`);
   const lastBackup = backups.at(-1);
   if (lastBackup === undefined || (await findDataLoss(cluster, lastBackup)) !== undefined) return warnings;
-  const ambiguity = await findAmbiguousLatestWarning({ cluster, summary: lastBackup });
+  const ambiguousLatestWarning = await findAmbiguousLatestWarning({ cluster, summary: lastBackup });
   return [
     ...warnings,
-    ...(ambiguity === undefined ? listSharedClusterNameWarnings(lastBackup) : [ambiguity]),
+    ...(ambiguousLatestWarning === undefined
+      ? listSharedClusterNameWarnings(lastBackup)
+      : [ambiguousLatestWarning]),
   ];
 }
 
@@ -192,8 +194,8 @@ function listSharedClusterNameWarnings(summary: SnapshotSummary): string[] {
  * @throws StorageError
  */
 export async function listSnapshotWarnings({ cluster, summary, isLatest }: NamedSnapshot): Promise<string[]> {
-  const ambiguity = await findAmbiguousLatestWarning({ cluster, summary });
-  if (ambiguity !== undefined) return [ambiguity];
+  const ambiguousLatestWarning = await findAmbiguousLatestWarning({ cluster, summary });
+  if (ambiguousLatestWarning !== undefined) return [ambiguousLatestWarning];
   if (!isLatest) return [];
   if (summary.source !== 'file') return listSharedClusterNameWarnings(summary);
   const liveBackup = (await readSnapshotCatalog(cluster)).intact.findLast(

@@ -8,7 +8,7 @@ import {
   type SnapshotSummary,
   type Timeline,
 } from '@etcd-kloset/kloset';
-import { isSameEtcd } from '@etcd-kloset/change-log';
+import { sharesClusterIdOrPeerUrl } from '@etcd-kloset/change-log';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { findAmbiguousLatestWarning, requireUnambiguousLatest } from '@etcd-kloset/restore';
 import {
@@ -17,7 +17,7 @@ import {
   findNewerSegmentsWithoutBase,
   findNewestSnapshotOrSegment,
   getHighestRevision,
-  isImport,
+  isImportedFileTimeline,
 } from './current-timeline.ts';
 import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import {
@@ -27,7 +27,7 @@ import {
 } from './restore-point-catalog.ts';
 import { getRangeEndTime } from './restore-ranges.ts';
 
-export async function resolveRevision(
+export async function resolveRestorePointAtRevision(
   { cluster, summary }: NamedSnapshot,
   revision: number,
   signal: AbortSignal | undefined,
@@ -35,9 +35,11 @@ export async function resolveRevision(
   const { ranges, history } = await readRestorePoints(cluster, signal);
   const timeline = findCurrentTimeline(history.timelines)!;
   const latestSnapshot = timeline.snapshots.at(-1)!;
-  const matches = findRevisionInTimelines(ranges, revision);
-  const currentMatch = matches.find(({ range }) => range.isCurrentTimeline);
-  const earlierMatches = matches.filter((each) => each !== currentMatch && !isImport(each.range.timeline));
+  const revisionLocations = findRevisionInTimelines(ranges, revision);
+  const currentMatch = revisionLocations.find(({ range }) => range.isCurrentTimeline);
+  const earlierMatches = revisionLocations.filter(
+    (each) => each !== currentMatch && !isImportedFileTimeline(each.range.timeline),
+  );
   const toResolvedPoint = (base: SnapshotSummary, warnings: readonly string[]): Resolved => ({
     snapshot: base.id,
     revision,
@@ -50,7 +52,7 @@ export async function resolveRevision(
   );
   if (ambiguousSnapshot !== undefined) {
     // A revision that only the history before a data loss has reached is not ambiguous.
-    const unambiguousMatch = matches.find(({ range }) =>
+    const unambiguousMatch = revisionLocations.find(({ range }) =>
       range.timeline.snapshots.some(({ id }) => id === ambiguousSnapshot.insteadOf),
     );
     const competingTimelines = history.timelines.filter(({ snapshots }) =>
@@ -82,12 +84,12 @@ export async function resolveRevision(
 
   // A backup of another cluster under the same name also starts a timeline, and this store may not hold that backup.
   const firstSnapshots = history.timelines
-    .filter((each) => !isImport(each))
+    .filter((each) => !isImportedFileTimeline(each))
     .map(({ snapshots }) => snapshots[0]!);
   const timelineNumbers = new Set(firstSnapshots.map(({ etcd }) => etcd.timeline ?? 1));
   const isRolledBack =
     timelineNumbers.size > Math.max(...timelineNumbers) - Math.min(...timelineNumbers) &&
-    firstSnapshots.every((each) => isSameEtcd(each, latestSnapshot));
+    firstSnapshots.every((each) => sharesClusterIdOrPeerUrl(each, latestSnapshot));
   // In version 0.2, a higher timeline number on an older snapshot means that the snapshot times contradict the order of
   // the rollbacks.
   const isCurrentTimelineCertain =
@@ -104,13 +106,15 @@ export async function resolveRevision(
         ? `revision ${revision} cannot be restored in the current timeline; it exists only in ${isRolledBack ? 'the history before a rollback' : 'another timeline'}`
         : `revision ${revision} exists in several timelines, and it is not certain which one is current`,
       {
-        advice: `Name the snapshot instead of latest: ${formatTimelineChoices(matches)}.`,
-        context: { revision, snapshots: matches.map(({ base }) => base.id).join(' ') },
+        advice: `Name the snapshot instead of latest: ${formatTimelineChoices(revisionLocations)}.`,
+        context: { revision, snapshots: revisionLocations.map(({ base }) => base.id).join(' ') },
       },
     );
   }
   const importedFileMatch =
-    currentMatch === undefined ? matches.findLast(({ base }) => base.insteadOf === undefined) : undefined;
+    currentMatch === undefined
+      ? revisionLocations.findLast(({ base }) => base.insteadOf === undefined)
+      : undefined;
   if (importedFileMatch !== undefined)
     return toResolvedPoint(importedFileMatch.base, [
       `revision ${revision} is taken from the imported file ${importedFileMatch.base.id}. Nothing links that file to the latest snapshot`,
@@ -128,14 +132,14 @@ export async function resolveRevision(
     );
   const timelineOrderWarning = describeUncertainTimelineOrder(history, timeline);
   if (timelineOrderWarning !== undefined) warnings.push(timelineOrderWarning);
-  const newestPiece = findNewestSnapshotOrSegment(timeline);
+  const newestSnapshotOrSegment = findNewestSnapshotOrSegment(timeline);
   if (findNewerSegmentsWithoutBase(history, timeline).length > 0)
     warnings.push(
       'the newest changes belong to a timeline that has no snapshot, so this revision is taken from an earlier one',
     );
-  else if (currentMatch !== undefined && revision > getLastRevision(newestPiece))
+  else if (currentMatch !== undefined && revision > getLastRevision(newestSnapshotOrSegment))
     warnings.push(
-      `etcd was last seen at revision ${getLastRevision(newestPiece)}. Revision ${revision} may have been undone since`,
+      `etcd was last seen at revision ${getLastRevision(newestSnapshotOrSegment)}. Revision ${revision} may have been undone since`,
     );
   // If no range has the revision, opening the nearest snapshot explains which revisions are missing.
   const nearestSnapshot = timeline.snapshots.findLast(

@@ -14,16 +14,16 @@ import {
   type StoredHistory,
   type Timeline,
 } from '@etcd-kloset/kloset';
-import { isSameEtcd } from '@etcd-kloset/change-log';
+import { sharesClusterIdOrPeerUrl } from '@etcd-kloset/change-log';
 import { requireUnambiguousLatest } from '@etcd-kloset/restore';
 import { findFollowerLiveness } from './change-log-state.ts';
 import {
   findNewestSnapshotOrSegment,
-  isImport,
+  isImportedFileTimeline,
   listSnapshotsAndSegments,
   readRecentHistory,
 } from './current-timeline.ts';
-import { findKnownDamage } from './known-damage.ts';
+import { findKnownDamagedIds } from './known-damage.ts';
 import { findRevisionByLeaseRenewals } from './kubernetes-lease-renewal-times.ts';
 import { listIntactAndRequestedSnapshots } from './resolve-newest-write.ts';
 import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
@@ -39,7 +39,7 @@ export interface LastKnownState {
   readonly base: SnapshotSummary | undefined;
 }
 
-export async function resolveTime(
+export async function resolveRestorePointAtTime(
   namedSnapshot: NamedSnapshot,
   time: Date,
   signal: AbortSignal | undefined,
@@ -69,10 +69,10 @@ export async function resolveTime(
         signal,
       )
     : await readTimelinesAndAllSegments(cluster, allSnapshots, signal, 0);
-  let damagedIds = await findKnownDamage(cluster, history.timelines, signal);
+  let damagedIds = await findKnownDamagedIds(cluster, history.timelines, signal);
   if (damagedIds.size > 0 && firstIndex > 0) {
     history = await readTimelinesAndAllSegments(cluster, allSnapshots, signal);
-    damagedIds = await findKnownDamage(cluster, history.timelines, signal);
+    damagedIds = await findKnownDamagedIds(cluster, history.timelines, signal);
   }
   const lastState = findLastKnownState(namedSnapshot, history, time, damagedIds);
   if (isLatest && lastState !== undefined)
@@ -103,10 +103,10 @@ export async function resolveTime(
   const renewalLookup = canUseLeaseRenewals
     ? findRevisionByLeaseRenewals(cluster, snapshotAfterTime, time, signal)
     : Promise.resolve(undefined);
-  const renewal = await (timelineEndWarning === undefined
+  const estimateOrOldestRenewal = await (timelineEndWarning === undefined
     ? renewalLookup
     : ignoreObjectError(renewalLookup, signal));
-  const leaseEstimate = renewal instanceof Date ? undefined : renewal;
+  const leaseEstimate = estimateOrOldestRenewal instanceof Date ? undefined : estimateOrOldestRenewal;
   if (leaseEstimate !== undefined && +time - +leaseEstimate.written <= CLOCK_MARGIN_MS)
     return {
       snapshot: snapshotAfterTime!.id,
@@ -129,13 +129,13 @@ export async function resolveTime(
     };
   }
   throw await buildUnrestorableTimeError({
-    named: namedSnapshot,
+    namedSnapshot,
     time,
     history,
-    damaged: damagedIds,
-    last: lastState,
-    holder: snapshotAfterTime,
-    oldestRenewal: renewal instanceof Date ? renewal : undefined,
+    damagedIds,
+    lastKnownState: lastState,
+    snapshotAfterTime,
+    oldestRenewal: estimateOrOldestRenewal instanceof Date ? estimateOrOldestRenewal : undefined,
   });
 }
 
@@ -158,7 +158,7 @@ function findLastKnownState(
     })
     .sort((a, b) => a.state.seenAtMs - b.state.seenAtMs);
   const bestCandidate =
-    candidates.findLast(({ timeline }) => !isImport(timeline)) ??
+    candidates.findLast(({ timeline }) => !isImportedFileTimeline(timeline)) ??
     candidates.findLast(({ timeline }) => !isLatest || timeline.snapshots[0]!.insteadOf === undefined);
   if (bestCandidate === undefined) return undefined;
   const { timeline, state } = bestCandidate;
@@ -177,7 +177,9 @@ function findUncertainRevisionWarning(
 ): string | undefined {
   if (uncertainUpTo !== undefined) {
     // A paused follower receives some of the last writes of a timeline long after its end, and misses the others.
-    const nextTimeline = timelines.slice(timelines.indexOf(timeline) + 1).find((each) => !isImport(each));
+    const nextTimeline = timelines
+      .slice(timelines.indexOf(timeline) + 1)
+      .find((each) => !isImportedFileTimeline(each));
     const isAtEnd =
       nextTimeline !== undefined && getObservationTimeMs(findNewestSnapshotOrSegment(timeline)) < +time;
     const possibleStates = isAtEnd
@@ -198,11 +200,12 @@ function findTimelineEndWarning(
   { timeline, state }: LastKnownState,
   time: Date,
 ): string | undefined {
-  const newestPiece = findNewestSnapshotOrSegment(timeline);
-  if (isImport(timeline) || getLastRevision(newestPiece) > state.revision) return undefined;
+  const newestSnapshotOrSegment = findNewestSnapshotOrSegment(timeline);
+  if (isImportedFileTimeline(timeline) || getLastRevision(newestSnapshotOrSegment) > state.revision)
+    return undefined;
   const lastSeenText = `the cluster was last seen at revision ${state.revision} at ${new Date(state.seenAtMs).toISOString()}`;
-  const nextPiece = timelines
-    .filter((each) => each !== timeline && !isImport(each))
+  const nextTimelineObservation = timelines
+    .filter((each) => each !== timeline && !isImportedFileTimeline(each))
     .flatMap((each) =>
       listSnapshotsAndSegments(each).map((piece) => ({
         atMs: getObservationTimeMs(piece),
@@ -211,18 +214,19 @@ function findTimelineEndWarning(
     )
     .filter(({ atMs }) => atMs > state.seenAtMs)
     .sort((a, b) => a.atMs - b.atMs)[0];
-  if (nextPiece === undefined) {
+  if (nextTimelineObservation === undefined) {
     const isBeforeFollowerDeadline = +time <= +(findFollowerLiveness(timeline.segments)?.nextRecordBy ?? 0);
     return isBeforeFollowerDeadline
       ? `${lastSeenText}. If it was written to since, the follower has not stored that yet`
       : undefined;
   }
-  const isEndingKnown = timeline.segments.length > 0 || nextPiece.first.insteadOf !== undefined;
-  if (!isEndingKnown || +time >= nextPiece.atMs) return undefined;
+  const isEndingKnown = timeline.segments.length > 0 || nextTimelineObservation.first.insteadOf !== undefined;
+  if (!isEndingKnown || +time >= nextTimelineObservation.atMs) return undefined;
   const isOtherCluster =
-    nextPiece.first.insteadOf !== undefined && !isSameEtcd(timeline.snapshots.at(-1)!, nextPiece.first);
-  const change = isOtherCluster ? 'another cluster had its name' : 'had another history';
-  return `${lastSeenText}, and ${change} by ${new Date(nextPiece.atMs).toISOString()}. Writes in between are not stored`;
+    nextTimelineObservation.first.insteadOf !== undefined &&
+    !sharesClusterIdOrPeerUrl(timeline.snapshots.at(-1)!, nextTimelineObservation.first);
+  const historyChangeText = isOtherCluster ? 'another cluster had its name' : 'had another history';
+  return `${lastSeenText}, and ${historyChangeText} by ${new Date(nextTimelineObservation.atMs).toISOString()}. Writes in between are not stored`;
 }
 
 function toRestorePoint(

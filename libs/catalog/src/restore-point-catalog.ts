@@ -23,7 +23,7 @@ import { findAmbiguousLatestWarning } from '@etcd-kloset/restore';
 import { readChangeLogReports } from './change-log-verification-reports.ts';
 import { listChangeLogDamage } from './change-log-damage.ts';
 import { findCurrentTimeline } from './current-timeline.ts';
-import { findKnownDamage } from './known-damage.ts';
+import { findKnownDamagedIds } from './known-damage.ts';
 import { chooseBaseSnapshot, listIntactRanges, type RestoreRange } from './restore-ranges.ts';
 
 export interface SnapshotCatalog {
@@ -88,7 +88,7 @@ export async function readRestorePoints(opened: Cluster, signal?: AbortSignal): 
   const history = await readTimelinesAndAllSegments(cluster, catalog.intact, signal);
   const { timelines } = history;
   const currentTimeline = findCurrentTimeline(timelines);
-  const damagedIds = await findKnownDamage(cluster, timelines, signal);
+  const damagedIds = await findKnownDamagedIds(cluster, timelines, signal);
   const hasChangeLog = timelines.some(({ segments }) => segments.length > 0);
   const reports = hasChangeLog
     ? await readChangeLogReports(cluster, (await listClusterObjects(cluster, signal)).markers.report)
@@ -97,7 +97,7 @@ export async function readRestorePoints(opened: Cluster, signal?: AbortSignal): 
     .flatMap((timeline) => listIntactRanges(timeline, damagedIds))
     .map((range): RestorePoints => {
       // A report may be about segments that a rollback has undone since, or that are damaged now.
-      const isStillCovered = (revision: number): boolean =>
+      const isHashedRevisionInRange = (revision: number): boolean =>
         range.timeline.segments.some(({ hashes }) => hashes?.some((each) => each.revision === revision)) &&
         revision <= range.to;
       const verifiedRevisions = [
@@ -107,7 +107,7 @@ export async function readRestorePoints(opened: Cluster, signal?: AbortSignal): 
         ...reports
           .filter(({ snapshot }) => range.snapshots.some(({ id }) => id === snapshot))
           .flatMap(({ verifiedUpTo }) => verifiedUpTo ?? [])
-          .filter(isStillCovered),
+          .filter(isHashedRevisionInRange),
       ];
       return {
         ...range,
@@ -121,17 +121,19 @@ export async function readRestorePoints(opened: Cluster, signal?: AbortSignal): 
               ),
       };
     });
-  const ambiguity =
+  const ambiguousLatestWarning =
     latestSnapshot && (await findAmbiguousLatestWarning({ cluster, summary: latestSnapshot }));
-  const mismatches = reports.flatMap(({ status, reason }) => (status === 'mismatch' ? (reason ?? []) : []));
+  const mismatchReasons = reports.flatMap(({ status, reason }) =>
+    status === 'mismatch' ? (reason ?? []) : [],
+  );
   return {
     ...catalog,
     ranges,
     history,
     damaged: damagedIds,
     warnings: [
-      ...(ambiguity === undefined ? [] : [ambiguity]),
-      ...new Set(mismatches),
+      ...(ambiguousLatestWarning === undefined ? [] : [ambiguousLatestWarning]),
+      ...new Set(mismatchReasons),
       ...timelines
         .flatMap((each) => listChangeLogDamage(history, each, each === currentTimeline, damagedIds))
         .map(({ message }) => message),

@@ -46,9 +46,9 @@ export function findRevisionAtTime(timeline: Timeline, time: Date): RevisionAtTi
 export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | undefined {
   const timeMs = time.getTime();
   const segments = timeline.segments.filter(recordsEtcdHistory);
-  const certainRevision = findLastCertainRevisionAt(timeline, segments, timeMs);
-  if (certainRevision === undefined) return undefined;
-  const [revision, writtenMs] = certainRevision;
+  const lastCertainWrite = findLastCertainRevisionAt(timeline, segments, timeMs);
+  if (lastCertainWrite === undefined) return undefined;
+  const [revision, writtenMs] = lastCertainWrite;
   const nextSegment = findSegmentWithRevision(segments, revision + 1);
   const laterSegments = segments.filter(({ after, to, upToDateAt = 0, clockError = 0 }) =>
     to === revision ? upToDateAt - clockError >= timeMs : after <= revision && revision < to,
@@ -65,17 +65,17 @@ export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | u
     ) && timeline.undone?.some(({ after, to }) => after <= revision && revision < to) !== true;
   const seenAtMs = [...timeline.snapshots, ...segments]
     .map(getObservationTimeMs)
-    .reduce((most, each) => (each <= timeMs ? Math.max(most, each) : most), 0);
-  const possibleRevision = findLastPossibleRevisionAt(segments, revision, timeMs);
-  const nextMs =
+    .reduce((latestMs, each) => (each <= timeMs ? Math.max(latestMs, each) : latestMs), 0);
+  const lastPossibleRevision = findLastPossibleRevisionAt(segments, revision, timeMs);
+  const nextWriteTimeMs =
     nextSegment &&
-    (decodeWriteTimes(nextSegment.writeTimes).find(([later]) => later > revision)?.[1] ??
+    (decodeWriteTimes(nextSegment.writeTimes).find(([writtenRevision]) => writtenRevision > revision)?.[1] ??
       nextSegment.receivedMs);
   return {
     revision,
     written: new Date(writtenMs),
-    next: nextMs === undefined ? undefined : new Date(nextMs),
-    uncertainUpTo: possibleRevision > revision ? possibleRevision : undefined,
+    next: nextWriteTimeMs === undefined ? undefined : new Date(nextWriteTimeMs),
+    uncertainUpTo: lastPossibleRevision > revision ? lastPossibleRevision : undefined,
     seenAtMs: wasWatched ? timeMs : seenAtMs,
     isContinued: laterSegments.length > 0 || hasLaterSnapshotAtRevision || writtenMs === timeMs,
   };
@@ -99,8 +99,9 @@ function findLastPossibleRevisionAt(
     if (writeTimes === '' && notBefore - clockError >= timeMs) return possibleRevision;
     for (const [revision, atMs] of decodeWriteTimes(writeTimes)) {
       if (revision <= possibleRevision) continue;
-      const isCoarse = revision > possibleRevision + 1 || timeline === undefined;
-      if (atMs - clockError - (isCoarse ? COARSEST_STEP_MS - 1 : 0) > timeMs) return possibleRevision;
+      const isWriteTimeCoarse = revision > possibleRevision + 1 || timeline === undefined;
+      if (atMs - clockError - (isWriteTimeCoarse ? COARSEST_STEP_MS - 1 : 0) > timeMs)
+        return possibleRevision;
       possibleRevision = revision;
     }
     possibleRevision = segment.to;
@@ -132,7 +133,7 @@ function findLastCertainRevisionAt(
     // A snapshot can include writes that were made just after its time was read. The follower's time for them is more exact.
     const recordedWrite = decodeWriteTimes(
       findSegmentWithRevision(segments, revision)?.writeTimes ?? '',
-    ).find(([each]) => each === revision);
+    ).find(([writtenRevision]) => writtenRevision === revision);
     const wasWrittenJustAfterSnapshot =
       recordedWrite !== undefined &&
       recordedWrite[1] > takenMs &&

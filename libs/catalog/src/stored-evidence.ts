@@ -233,17 +233,17 @@ async function readChangeLogEvidence(
 ): Promise<Pick<StoredEvidence, 'changeLog' | 'verifiedUpTo'>> {
   if (latest === undefined) return { changeLog: undefined, verifiedUpTo: verified?.revision };
   const state = await readChangeLogState(cluster, latest);
-  const results = extractChangeLogReports(reports).filter(({ snapshot }) => snapshot === latest.id);
+  const changeLogReports = extractChangeLogReports(reports).filter(({ snapshot }) => snapshot === latest.id);
   const isVerifiedOnLatestTimeline =
     verified !== undefined && verified.etcd.timeline === latest.etcd.timeline;
   const verifiedRevisions = [
     ...(isVerifiedOnLatestTimeline ? [verified.revision] : []),
-    ...results.flatMap(({ verifiedUpTo }) => verifiedUpTo ?? []),
+    ...changeLogReports.flatMap(({ verifiedUpTo }) => verifiedUpTo ?? []),
   ];
   return {
     changeLog: {
       ...state,
-      mismatch: state.disagreement ?? results.find(({ status }) => status === 'mismatch')?.reason,
+      mismatch: state.disagreement ?? changeLogReports.find(({ status }) => status === 'mismatch')?.reason,
     },
     verifiedUpTo: verifiedRevisions.length === 0 ? undefined : Math.max(...verifiedRevisions),
   };

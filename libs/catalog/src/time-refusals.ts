@@ -15,41 +15,41 @@ import { type LastKnownState } from './resolve-time.ts';
 import { chooseBaseSnapshot, listIntactRanges } from './restore-ranges.ts';
 
 interface UnresolvedTime {
-  readonly named: NamedSnapshot;
+  readonly namedSnapshot: NamedSnapshot;
   readonly time: Date;
   readonly history: StoredHistory;
-  readonly damaged: ReadonlySet<string>;
-  readonly last: LastKnownState | undefined;
+  readonly damagedIds: ReadonlySet<string>;
+  readonly lastKnownState: LastKnownState | undefined;
   /** The first snapshot after the requested time. */
-  readonly holder: SnapshotSummary | undefined;
-  /** Set if all Kubernetes lease renewals in the snapshot `holder` are later than the requested time. */
+  readonly snapshotAfterTime: SnapshotSummary | undefined;
+  /** Set if all Kubernetes lease renewals in the snapshot `snapshotAfterTime` are later than the requested time. */
   readonly oldestRenewal: Date | undefined;
 }
 
 export async function buildUnrestorableTimeError(
   unresolved: UnresolvedTime,
 ): Promise<SnapshotOperationError> {
-  const { named: namedSnapshot, time, history, holder: snapshotAfterTime, oldestRenewal } = unresolved;
+  const { namedSnapshot, time, history, snapshotAfterTime, oldestRenewal } = unresolved;
   const { cluster, summary, isLatest } = namedSnapshot;
   const requestedTime = time.toISOString();
   const context = { snapshot: (snapshotAfterTime ?? summary).id, time: requestedTime };
-  const nearestPoint = describeNearestRestorePoint(unresolved);
+  const nearestPointAdvice = describeNearestRestorePoint(unresolved);
   const refusalError = (
     code: SnapshotOperationError['code'],
     message: string,
     advice: string,
-    more = {},
+    extraContext = {},
   ): SnapshotOperationError =>
     new SnapshotOperationError(code, message, {
-      advice: `${nearestPoint} ${advice}`.trim(),
-      context: { ...context, ...more },
+      advice: `${nearestPointAdvice} ${advice}`.trim(),
+      context: { ...context, ...extraContext },
     });
 
-  const damage = describeChangeLogDamageAtTime(unresolved);
-  if (damage !== undefined)
+  const damageMessage = describeChangeLogDamageAtTime(unresolved);
+  if (damageMessage !== undefined)
     return refusalError(
       'moment.ahead',
-      `${requestedTime} cannot be restored: ${damage}`,
+      `${requestedTime} cannot be restored: ${damageMessage}`,
       '`etcd-kloset check` shows how to repair the change log.',
     );
   const misdatedSnapshot = history.timelines
@@ -64,7 +64,7 @@ export async function buildUnrestorableTimeError(
   if (oldestRenewal !== undefined) {
     const oldestRenewalTime = oldestRenewal.toISOString();
     const advice =
-      nearestPoint === ''
+      nearestPointAdvice === ''
         ? `Run \`etcd-kloset restore-points --at ${requestedTime}\` to see what exists for ${summary.cluster}.`
         : '';
     return refusalError(
@@ -108,15 +108,19 @@ export async function buildUnrestorableTimeError(
     : refusalError('moment.none', `no snapshot or change was stored since ${requestedTime}`, advice);
 }
 
-function describeChangeLogDamageAtTime({ history, last, damaged }: UnresolvedTime): string | undefined {
-  if (last === undefined) return undefined;
-  const { timeline, state } = last;
-  const reachedRevision = findLastRestorableRevision(last, damaged)?.revision ?? 0;
+function describeChangeLogDamageAtTime({
+  history,
+  lastKnownState,
+  damagedIds,
+}: UnresolvedTime): string | undefined {
+  if (lastKnownState === undefined) return undefined;
+  const { timeline, state } = lastKnownState;
+  const reachedRevision = findLastRestorableRevision(lastKnownState, damagedIds)?.revision ?? 0;
   return listChangeLogDamage(
     history,
     timeline,
     timeline === findCurrentTimeline(history.timelines),
-    damaged,
+    damagedIds,
   ).find(({ after }) => reachedRevision <= after && after <= state.revision)?.message;
 }
 
@@ -128,14 +132,16 @@ function findLastRestorableRevision({ timeline, state }: LastKnownState, damaged
 }
 
 /** Names the last state that is known to be from before the requested time. */
-function describeNearestRestorePoint({ last, damaged }: UnresolvedTime): string {
-  const nearestPoint = last && findLastRestorableRevision(last, damaged);
+function describeNearestRestorePoint({ lastKnownState, damagedIds }: UnresolvedTime): string {
+  const nearestPoint = lastKnownState && findLastRestorableRevision(lastKnownState, damagedIds);
   if (nearestPoint === undefined) return '';
   const { base, revision } = nearestPoint;
   if (revision === Math.max(1, base.revision))
     return `The last snapshot before that time is ${base.id} of ${base.time}: name it instead, without a time.`;
   const writeTimeSuffix =
-    revision === last!.state.revision ? `, written ${last!.state.written.toISOString()}` : '';
+    revision === lastKnownState!.state.revision
+      ? `, written ${lastKnownState!.state.written.toISOString()}`
+      : '';
   return (
     `The change log ends with revision ${revision}${writeTimeSuffix}. Later writes up to the requested time may be missing. ` +
     `Snapshot ${base.id} with ${revision > base.revision ? '--time now' : `--revision ${revision}`} restores that state.`

@@ -5,8 +5,8 @@ import {
   type MassDeletion,
   type MassDeletionPolicy,
 } from '@etcd-kloset/kloset';
-import { shellCommand } from '@etcd-kloset/snapshot-io';
-import { isImport } from './current-timeline.ts';
+import { formatShellCommand } from '@etcd-kloset/snapshot-io';
+import { isImportedFileTimeline } from './current-timeline.ts';
 import { type RestorePointCatalog, type RestorePoints } from './restore-point-catalog.ts';
 import { getRangeEndTime } from './restore-ranges.ts';
 import { createWriteTimeLookup } from './write-time.ts';
@@ -52,13 +52,13 @@ export function summarizeTimeline(
   const recentActivity = collectActivityCounts(segments).filter(
     ({ minute }) => (minute + 1) * 60_000 > +since,
   );
-  const buckets = [...Map.groupBy(recentActivity, ({ minute }) => minute - (minute % bucketMinutes))].sort(
-    ([a], [b]) => a - b,
-  );
+  const activityByTimeBucket = [
+    ...Map.groupBy(recentActivity, ({ minute }) => minute - (minute % bucketMinutes)),
+  ].sort(([a], [b]) => a - b);
   const isInPeriod = ({ ends }: Pick<Period, 'ends'>): boolean => Date.parse(ends) >= +since;
   return {
     bucketSeconds: bucketMinutes * 60,
-    activity: buckets.map(([minute, entries]) => ({
+    activity: activityByTimeBucket.map(([minute, entries]) => ({
       time: new Date(minute * 60_000).toISOString(),
       writes: entries.reduce((sum, { written }) => sum + written, 0),
       deletions: entries.reduce((sum, { deleted }) => sum + deleted, 0),
@@ -70,7 +70,7 @@ export function summarizeTimeline(
     ranges: ranges.filter((range) => isInPeriod({ ends: getRangeEndTime(range) })).map(toRangeSummary),
     gaps: ranges.flatMap((range, index) => findGapBefore(range, ranges[index - 1])).filter(isInPeriod),
     rollbacks: timelines
-      .filter((timeline) => !isImport(timeline))
+      .filter((timeline) => !isImportedFileTimeline(timeline))
       .slice(1)
       .map(({ number, snapshots }) => ({ time: snapshots[0]!.time, timeline: number }))
       .filter(({ time }) => isInPeriod({ ends: time })),
@@ -114,7 +114,7 @@ export function toMassDeletionReport(
     since: since.toISOString(),
     until: until.toISOString(),
     heldUntil: new Date(+since + hold).toISOString(),
-    command: shellCommand([
+    command: formatShellCommand([
       'etcd-kloset',
       'recover',
       'latest',

@@ -17,7 +17,7 @@ import {
 import {
   deriveSnapshotAtRevision,
   openSnapshot,
-  prepareRowsAndLeases,
+  verifyAndPrepareRowsAndLeases,
   restoreToFile,
 } from '@etcd-kloset/restore';
 
@@ -112,7 +112,7 @@ describe("verifying the change log against etcd's hashes", () => {
       await put(BASE, 40, [], writes);
       await put(40, 60, hashes, writes);
       const state = await deriveSnapshotAtRevision(snapshot, 35);
-      const prepared = await prepareRowsAndLeases(state);
+      const prepared = await verifyAndPrepareRowsAndLeases(state);
       expect(prepared.verification.status).toBe(status);
       const shared = await restoreToFile(prepared.snapshot, path.join(test.folder, 'shared.db'));
       const separate = await restoreToFile(state, path.join(test.folder, 'separate.db'));
@@ -125,7 +125,7 @@ describe("verifying the change log against etcd's hashes", () => {
     await put(40, 60, [hashAt(50)]);
     const segments = await readSegments();
     const get = jest.spyOn(snapshot.cluster.store.storage, 'get');
-    const prepared = await prepareRowsAndLeases(await deriveSnapshotAtRevision(snapshot, 35));
+    const prepared = await verifyAndPrepareRowsAndLeases(await deriveSnapshotAtRevision(snapshot, 35));
     await restoreToFile({ ...prepared.snapshot, verify: undefined }, path.join(test.folder, 'restored.db'));
     const reads = get.mock.calls.map(([name, range]) => `${path.basename(name)} ${range?.offset ?? 0}`);
     const expected = [

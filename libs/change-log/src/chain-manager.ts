@@ -32,8 +32,8 @@ const STORE_WAIT_MS = 10_000;
 
 /** The state that the watcher shares with the writer of segments. */
 export interface FollowerState {
-  readonly pending: PendingSegments;
-  readonly times: StoredTimes;
+  readonly pendingSegments: PendingSegments;
+  readonly storedUntilTracker: StoredTimes;
   readonly clock: FollowerClock;
 }
 
@@ -43,7 +43,7 @@ export interface Chain {
   readonly timeline: BaseTimeline;
   /** Set once the base snapshot is stored. */
   timelineNumber?: number | undefined;
-  readonly received: RecentRevisions;
+  readonly receivedRevisions: RecentRevisions;
 }
 
 export class ChainManager {
@@ -61,15 +61,15 @@ export class ChainManager {
   }
 
   /** Continues the current chain, resumes the one in the store, or starts a new one with a full snapshot. */
-  async open(client: EtcdClient): Promise<Chain> {
+  async continueOrStartChain(client: EtcdClient): Promise<Chain> {
     const { note, onGap, signal } = this.#options;
-    if (this.chain !== undefined && this.break === undefined && (await this.confirm(client)))
+    if (this.chain !== undefined && this.break === undefined && (await this.checkChainCanContinue(client)))
       return this.chain;
-    await this.#state.pending.flush(signal);
+    await this.#state.pendingSegments.flush(signal);
     const { clusterId: etcdCluster } = client;
     // Do not resume if the watch has omitted changes, because a resumed watch would omit them again.
     const resumePoint =
-      this.break?.cause === 'omission' ? undefined : await this.#readResumePoint(etcdCluster);
+      this.break?.cause === 'omission' ? undefined : await this.#syncClockAndReadResumePoint(etcdCluster);
     const storeComparison = resumePoint && (await this.#compareResumePointWithEtcd(client, resumePoint));
     if (storeComparison instanceof RecentRevisions) {
       if (this.break?.cause === 'rollback') onGap?.({ after: this.break.after, reason: this.break.reason });
@@ -102,17 +102,17 @@ export class ChainManager {
   }
 
   /** @returns whether the chain may continue. If not, `break` says why. */
-  async confirm(client: EtcdClient): Promise<boolean> {
+  async checkChainCanContinue(client: EtcdClient): Promise<boolean> {
     this.break = await this.#findHistoryBreak(client, this.chain!);
     return this.break === undefined;
   }
 
   async #findHistoryBreak(
     client: EtcdClient,
-    { etcdCluster, timelineNumber, received }: Chain,
+    { etcdCluster, timelineNumber, receivedRevisions }: Chain,
   ): Promise<HistoryBreak | undefined> {
     const { signal } = this.#options;
-    const { revision: afterRevision } = received;
+    const { revision: afterRevision } = receivedRevisions;
     if (client.clusterId !== etcdCluster)
       return {
         after: afterRevision,
@@ -122,17 +122,17 @@ export class ChainManager {
       };
     // The backup of a base snapshot makes its own comparison with the store.
     const storedHistoryEnd =
-      timelineNumber === undefined ? undefined : await this.#readHistoryEnd(etcdCluster);
+      timelineNumber === undefined ? undefined : await this.#readHistoryEndIfAvailable(etcdCluster);
     if (
       storedHistoryEnd !== undefined &&
-      compareCheckpoints(storedHistoryEnd.checkpoints, received.checkpoints).sharedRevision <
+      compareCheckpoints(storedHistoryEnd.checkpoints, receivedRevisions.checkpoints).sharedRevision <
         storedHistoryEnd.revision
     ) {
       const storeComparison = await compareHistoryTailWithEtcd(client, storedHistoryEnd, signal);
       if (!(storeComparison instanceof RecentRevisions) && storeComparison.cause === 'rollback')
         return { ...storeComparison, after: afterRevision };
     }
-    const chainComparison = await compareHistoryTailWithEtcd(client, received, signal);
+    const chainComparison = await compareHistoryTailWithEtcd(client, receivedRevisions, signal);
     if (!(chainComparison instanceof RecentRevisions)) return chainComparison;
     return storedHistoryEnd === undefined || storedHistoryEnd.timeline === timelineNumber
       ? undefined
@@ -156,28 +156,32 @@ export class ChainManager {
   }
 
   /** @returns undefined if the store is unavailable */
-  #readHistoryEnd(etcdCluster: string): Promise<HistoryEnd | undefined> {
-    const readPromise = this.#runInStore((cluster) => readLatestHistoryEnd(cluster, etcdCluster)).catch(
-      (error: unknown) => {
-        if (!isKlosetError(error) || error.code === 'key.ended') throw error;
-        return undefined;
-      },
-    );
+  #readHistoryEndIfAvailable(etcdCluster: string): Promise<HistoryEnd | undefined> {
+    const readPromise = this.#withStoredClusterLimited((cluster) =>
+      readLatestHistoryEnd(cluster, etcdCluster),
+    ).catch((error: unknown) => {
+      if (!isKlosetError(error) || error.code === 'key.ended') throw error;
+      return undefined;
+    });
     return withTimeoutOr(readPromise, STORE_WAIT_MS, () => undefined);
   }
 
-  #readResumePoint(etcdCluster: string): Promise<ResumePoint | undefined> {
-    return this.#runInStore(async (cluster) => {
+  #syncClockAndReadResumePoint(etcdCluster: string): Promise<ResumePoint | undefined> {
+    return this.#withStoredClusterLimited(async (cluster) => {
       await this.#state.clock.synchronize(cluster.store.storage);
       await requireClockInSyncWithStore(cluster.store.storage, () => new Date());
       return findResumePoint(cluster, etcdCluster, (sentence) => this.#options.warn?.(sentence));
     });
   }
 
-  #runInStore<T>(work: (cluster: Cluster) => Promise<T>): Promise<T> {
-    const { inStore, limitConcurrency = (task: () => Promise<T>) => task(), signal } = this.#options;
+  #withStoredClusterLimited<T>(work: (cluster: Cluster) => Promise<T>): Promise<T> {
+    const {
+      withStoredCluster,
+      limitConcurrency = (task: () => Promise<T>) => task(),
+      signal,
+    } = this.#options;
     return limitConcurrency(() =>
-      inStore((cluster) => {
+      withStoredCluster((cluster) => {
         signal.throwIfAborted();
         return work(cluster);
       }),
@@ -191,10 +195,15 @@ export class ChainManager {
     previous: string | undefined,
   ): Chain {
     const { revision, checkpoints } = received;
-    const chain: Chain = { etcdCluster, timeline, received };
+    const chain: Chain = { etcdCluster, timeline, receivedRevisions: received };
     this.break = undefined;
-    this.#state.pending.startChain({ etcdCluster, revision }, timeline, checkpoints.get(revision), previous);
-    this.#state.times.restartAt(
+    this.#state.pendingSegments.startChain(
+      { etcdCluster, revision },
+      timeline,
+      checkpoints.get(revision),
+      previous,
+    );
+    this.#state.storedUntilTracker.restartAt(
       revision,
       timeline.then((number) => (chain.timelineNumber = number) !== undefined),
     );
@@ -203,7 +212,7 @@ export class ChainManager {
 
   async #takeBaseSnapshot({ etcdCluster, revision }: Position): BaseTimeline {
     try {
-      const { etcd, revision: reachedRevision } = await this.#options.backUp(revision);
+      const { etcd, revision: reachedRevision } = await this.#options.takeFullSnapshot(revision);
       // The snapshot of an empty cluster has revision 0.
       if (etcd.clusterId === etcdCluster && Math.max(1, reachedRevision) >= revision)
         return etcd.timeline ?? 1;

@@ -22,9 +22,9 @@ const MAX_REPORT_AGE_MS = 2500;
 export class ClusterWatcher {
   readonly #options: FollowOptions;
   readonly #state: FollowerState;
-  readonly #chains: ChainManager;
+  readonly #chainManager: ChainManager;
   #hashes: { readonly chain: Chain; readonly recorder: HashRecorder } | undefined;
-  #connection = new AbortController();
+  #connectionAbortController = new AbortController();
   #isDisconnected = false;
   /** The last time at which the follower had received every write, in milliseconds since 1970. */
   #upToDateAt: number | undefined;
@@ -32,44 +32,48 @@ export class ClusterWatcher {
   constructor(options: FollowOptions, state: FollowerState, fail: (error: unknown) => void) {
     this.#options = options;
     this.#state = state;
-    this.#chains = new ChainManager(options, state, fail);
+    this.#chainManager = new ChainManager(options, state, fail);
   }
 
   /** Ends the watch, so that etcd is compared with the store again. */
   reconnect(): void {
-    this.#connection.abort();
+    this.#connectionAbortController.abort();
   }
 
   async run(): Promise<never> {
     const { connection, signal, warn } = this.#options;
-    const chains = this.#chains;
+    const chainManager = this.#chainManager;
     for (;;) {
-      this.#connection = new AbortController();
+      this.#connectionAbortController = new AbortController();
       try {
         const connectionOptions = typeof connection === 'function' ? await connection() : connection;
         const client = await connectEtcd({ ...connectionOptions, windowBytes: WINDOW_BYTES, signal });
-        const contact = new ContactMonitor(this.#state.clock);
+        const contactMonitor = new ContactMonitor(this.#state.clock);
         try {
-          await this.#watch(client, await chains.open(client), contact);
+          await this.#watchAndQueueRevisions(
+            client,
+            await chainManager.continueOrStartChain(client),
+            contactMonitor,
+          );
         } finally {
-          contact.stop();
+          contactMonitor.stop();
           client.close();
         }
       } catch (error) {
         signal.throwIfAborted();
-        if (!(error instanceof EtcdError) || chains.chain === undefined) throw error;
+        if (!(error instanceof EtcdError) || chainManager.chain === undefined) throw error;
         // Retrying cannot help, because the endpoint itself is unsuitable.
         if (error.context['reason'] === 'grpc-proxy') throw error;
-        const { revision: afterRevision } = chains.chain.received;
+        const { revision: afterRevision } = chainManager.chain.receivedRevisions;
         if (error.code === 'etcd.restored')
-          chains.break ??= { after: afterRevision, cause: 'rollback', reason: error.message };
+          chainManager.break ??= { after: afterRevision, cause: 'rollback', reason: error.message };
         else if (error.code === 'etcd.compacted')
-          chains.break ??= {
+          chainManager.break ??= {
             after: afterRevision,
             cause: 'compaction',
             reason: `etcd has compacted the changes after revision ${afterRevision}.`,
           };
-        else if (!this.#connection.signal.aborted) {
+        else if (!this.#connectionAbortController.signal.aborted) {
           if (!this.#isDisconnected)
             warn?.(`continuous backup is interrupted and will be retried: ${error.message}`);
           this.#isDisconnected = true;
@@ -80,96 +84,107 @@ export class ClusterWatcher {
   }
 
   /** Returns when the chain cannot be continued. */
-  async #watch(client: EtcdClient, chain: Chain, contact: ContactMonitor): Promise<void> {
-    const { pending, times, clock } = this.#state;
-    const signal = AbortSignal.any([this.#options.signal, this.#connection.signal]);
-    const { received } = chain;
+  async #watchAndQueueRevisions(
+    client: EtcdClient,
+    chain: Chain,
+    contactMonitor: ContactMonitor,
+  ): Promise<void> {
+    const { pendingSegments, storedUntilTracker, clock } = this.#state;
+    const signal = AbortSignal.any([this.#options.signal, this.#connectionAbortController.signal]);
+    const { receivedRevisions } = chain;
     if (this.#hashes?.chain !== chain) {
-      this.#hashes = { chain, recorder: new HashRecorder(this.#options, pending) };
+      this.#hashes = { chain, recorder: new HashRecorder(this.#options, pendingSegments) };
       this.#upToDateAt = undefined;
     }
-    const { recorder } = this.#hashes;
+    const { recorder: hashRecorder } = this.#hashes;
     // Revisions up to this one were written while the follower was not watching.
     let lastBacklogRevision = 0;
-    const beginStream = async (): Promise<void> => {
-      contact.recordInterruption();
-      const askedAt = clock.storeNow();
+    const recordWatchStart = async (): Promise<void> => {
+      contactMonitor.recordWatchStart();
+      const revisionRequestedAtMs = clock.getStoreTimeMs();
       lastBacklogRevision = Number(await client.linearizableRevision());
-      pending.recordConnection(clock.storeNow(), lastBacklogRevision, askedAt);
+      pendingSegments.recordWatchStart(clock.getStoreTimeMs(), lastBacklogRevision, revisionRequestedAtMs);
     };
-    await beginStream();
-    const startRevision = BigInt(received.revision + 1);
+    await recordWatchStart();
+    const startRevision = BigInt(receivedRevisions.revision + 1);
     if (this.#isDisconnected)
       this.#options.note?.(`continuous backup has resumed at revision ${startRevision}`);
     this.#isDisconnected = false;
 
     const watchStream = client.watch({
       from: startRevision,
-      before: received.lastRows?.map(({ value }) => value),
+      before: receivedRevisions.lastRows?.map(({ value }) => value),
       signal,
       onClusterRevision: (revision, time) => {
-        contact.recordAnswer();
-        times.recordClusterRevision(Number(revision), time);
+        contactMonitor.recordAnswer();
+        storedUntilTracker.recordClusterRevision(Number(revision), time);
         const ageMs = Date.now() - time.getTime();
         if (ageMs < 0 || ageMs > MAX_REPORT_AGE_MS) return;
-        pending.recordClusterRevision(Number(revision), clock.storeNow() - ageMs);
-        if (Number(revision) === received.revision) this.#upToDateAt = clock.now() - ageMs;
+        pendingSegments.recordClusterRevision(Number(revision), clock.getStoreTimeMs() - ageMs);
+        if (Number(revision) === receivedRevisions.revision)
+          this.#upToDateAt = clock.getLaterOfHostAndStoreMs() - ageMs;
       },
       onMemberChange: ({ name, id }, cause) =>
         this.#options.warn?.(`continuous backup has moved to the member ${name || id}: ${cause.message}`),
       beforeResume: async () => {
-        contact.recordInterruption();
-        if (!(await this.#chains.confirm(client)))
-          throw new EtcdError('etcd.restored', this.#chains.break!.reason);
-        await beginStream();
+        contactMonitor.recordWatchStart();
+        if (!(await this.#chainManager.checkChainCanContinue(client)))
+          throw new EtcdError('etcd.restored', this.#chainManager.break!.reason);
+        await recordWatchStart();
       },
     });
-    const leases = new LeaseRequests(client);
-    const endedLeases = new EndedLeases(client);
-    for await (const change of convertWatchEventsToRows(watchStream, startRevision)) {
-      const { rows, gap } = change;
+    const leaseTtlRequests = new LeaseRequests(client);
+    const leaseEndDetector = new EndedLeases(client);
+    for await (const watchedRevision of convertWatchEventsToRows(watchStream, startRevision)) {
+      const { rows, gap } = watchedRevision;
       if (gap !== undefined) return this.#endChainAtGap(chain, Number(gap.after), Number(gap.before));
       if (rows.length === 0) continue;
-      received.add(change);
-      const contactLostAt = contact.takeContactLossTime();
-      const atMs = clock.now();
-      const isBuffered = contactLostAt !== undefined || contact.isDraining;
-      const wasReceivedLate = isBuffered || received.revision <= lastBacklogRevision;
-      if (!wasReceivedLate) this.#upToDateAt = atMs;
-      else if (contactLostAt !== undefined && received.revision > lastBacklogRevision)
+      receivedRevisions.add(watchedRevision);
+      const contactLostAt = contactMonitor.takeContactLossTime();
+      const receivedAtMs = clock.getLaterOfHostAndStoreMs();
+      const mayBeDelayedByContactLoss = contactLostAt !== undefined || contactMonitor.isDraining;
+      const wasReceivedLate = mayBeDelayedByContactLoss || receivedRevisions.revision <= lastBacklogRevision;
+      if (!wasReceivedLate) this.#upToDateAt = receivedAtMs;
+      else if (contactLostAt !== undefined && receivedRevisions.revision > lastBacklogRevision)
         this.#upToDateAt = contactLostAt;
-      pending.add(
-        change,
+      pendingSegments.addRevision(
+        watchedRevision,
         {
-          atMs,
+          atMs: receivedAtMs,
           isLate: wasReceivedLate,
-          clockErrorMs: clock.errorMs(),
+          clockErrorMs: clock.getClockSkewMs(),
           notBeforeMs: wasReceivedLate ? this.#upToDateAt : undefined,
         },
-        leases.requestNewLeases(rows),
-        endedLeases.check(change),
+        leaseTtlRequests.requestTtlsOfNewLeases(rows),
+        leaseEndDetector.detectLeaseEndDeletion(watchedRevision),
       );
-      if (!wasReceivedLate) pending.recordClusterRevision(received.revision, clock.storeNow());
-      if (!isBuffered) recorder.collectIfDue(client, received.revision, contact.watchInterruptions());
-      if (contactLostAt === undefined && !pending.isFull) continue;
-      await pending.waitForSpace(signal);
+      if (!wasReceivedLate)
+        pendingSegments.recordClusterRevision(receivedRevisions.revision, clock.getStoreTimeMs());
+      if (!mayBeDelayedByContactLoss)
+        hashRecorder.collectIfDue(
+          client,
+          receivedRevisions.revision,
+          contactMonitor.createUninterruptedCheck(),
+        );
+      if (contactLostAt === undefined && !pendingSegments.isFull) continue;
+      await pendingSegments.waitForSpace(signal);
       lastBacklogRevision = Number(await client.linearizableRevision());
-      contact.beginDraining();
+      contactMonitor.beginDraining();
     }
   }
 
   /** Segments that are already stored cannot be changed, so a retraction marks their revisions as unusable. */
   async #endChainAtGap(chain: Chain, after: number, before: number): Promise<void> {
-    const { inStore, onPut, warn, signal } = this.#options;
+    const { withStoredCluster, onPut, warn, signal } = this.#options;
     const reason = `etcd's watch omitted changes between revisions ${after} and ${before}.`;
-    this.#state.pending.discardAfter(after);
-    this.#chains.break = { after, cause: 'omission', reason };
-    if (after >= chain.received.revision) return;
-    const history = { etcdCluster: chain.etcdCluster, timeline: await chain.timeline };
+    this.#state.pendingSegments.discardAfter(after);
+    this.#chainManager.break = { after, cause: 'omission', reason };
+    if (after >= chain.receivedRevisions.revision) return;
+    const clusterAndTimeline = { etcdCluster: chain.etcdCluster, timeline: await chain.timeline };
     for (let attempt = 0; ; attempt++) {
       try {
-        await inStore(async (cluster) => {
-          const id = await putRetraction(cluster, history, [after, before]);
+        await withStoredCluster(async (cluster) => {
+          const id = await putRetraction(cluster, clusterAndTimeline, [after, before]);
           onPut?.(cluster, id);
         });
         return;

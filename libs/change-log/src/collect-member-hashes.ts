@@ -43,8 +43,8 @@ export function describeMemberHashMismatch(hashes: readonly RecordedHash[]): str
   for (const answers of Map.groupBy(hashes, (each) => `${each.revision} ${each.compactRevision}`).values()) {
     const distinctAnswers = [...new Map(answers.map((each) => [each.hash, each])).values()];
     if (distinctAnswers.length === 1) continue;
-    const groups = distinctAnswers.map(({ members }) => members.join(', ')).join(' versus ');
-    return `the etcd members hold different data at revision ${distinctAnswers[0]!.revision} (${groups})`;
+    const memberGroupsText = distinctAnswers.map(({ members }) => members.join(', ')).join(' versus ');
+    return `the etcd members hold different data at revision ${distinctAnswers[0]!.revision} (${memberGroupsText})`;
   }
   return undefined;
 }

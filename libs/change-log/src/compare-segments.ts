@@ -55,22 +55,22 @@ export async function findDifferingSegments(
   signal: AbortSignal | undefined,
 ): Promise<readonly DifferingSegment[]> {
   const comparisons: (Pick<StoredSegment, 'after' | 'to' | 'crc' | 'last'> & {
-    found: number;
+    observedCrc: number;
     hasSameLastRow: boolean;
   })[] = [];
-  for await (const head of readSegmentHeaders(
+  for await (const segmentHeader of readSegmentHeaders(
     cluster,
     new Date(time.getTime() - COMPARED_PERIOD_MS),
     signal,
   )) {
-    const { after, to, crc, last } = head;
+    const { after, to, crc, last: lastRowHash } = segmentHeader;
     const isComparable =
-      head.etcdCluster === etcdCluster &&
-      (head.timeline ?? timeline) === timeline &&
+      segmentHeader.etcdCluster === etcdCluster &&
+      (segmentHeader.timeline ?? timeline) === timeline &&
       after >= compactRevision &&
       to <= revision;
     if (isComparable && crc !== undefined)
-      comparisons.push({ after, to, crc, last, found: 0, hasSameLastRow: false });
+      comparisons.push({ after, to, crc, last: lastRowHash, observedCrc: 0, hasSameLastRow: false });
   }
   const startRevision = Math.min(...comparisons.map(({ after }) => after));
   for (const { f64, u32, bytes, count } of comparisons.length === 0 ? [] : rows.batches()) {
@@ -80,12 +80,16 @@ export async function findDifferingSegments(
       const u32Offset = row * ROW_U32;
       for (const comparison of comparisons) {
         if (mainRevision <= comparison.after || mainRevision > comparison.to) continue;
-        comparison.found = combineCrc32c(comparison.found, u32[u32Offset + CRC]!, u32[u32Offset + LENGTH]!);
+        comparison.observedCrc = combineCrc32c(
+          comparison.observedCrc,
+          u32[u32Offset + CRC]!,
+          u32[u32Offset + LENGTH]!,
+        );
         if (mainRevision === comparison.to && u32[u32Offset + SUB] === 0)
           comparison.hasSameLastRow =
             bytes.toString('hex', (u32Offset + HASH) * 4, (u32Offset + HASH) * 4 + 16) === comparison.last;
       }
     }
   }
-  return comparisons.filter(({ crc, found }) => found !== crc);
+  return comparisons.filter(({ crc, observedCrc }) => observedCrc !== crc);
 }

@@ -41,27 +41,27 @@ export async function findDataLoss(
   const { insteadOf, cluster: name } = summary;
   if (insteadOf === undefined) return undefined;
   const { snapshots } = await listClusterObjects(cluster, signal);
-  const findFirst = (ids: readonly string[], matches: (each: SnapshotSummary) => boolean) =>
+  const findFirstMatchingSnapshot = (ids: readonly string[], matches: (each: SnapshotSummary) => boolean) =>
     findFirstSummary(cluster, ids, matches, signal);
   const backupBeforeLoss = await findLastUnambiguousBackup(cluster, snapshots, insteadOf, signal);
   // An imported file does not say which etcd wrote it, so the last live backup before the file is compared instead.
   const liveBackup =
     summary.source === 'cluster'
       ? summary
-      : await findFirst(
+      : await findFirstMatchingSnapshot(
           snapshots.filter((id) => id > insteadOf && id < summary.id).reverse(),
           (each) => each.source === 'cluster',
         );
   if (
     backupBeforeLoss === undefined ||
     liveBackup?.insteadOf !== insteadOf ||
-    !isSameEtcd(backupBeforeLoss, liveBackup)
+    !sharesClusterIdOrPeerUrl(backupBeforeLoss, liveBackup)
   )
     return undefined;
   const isAfterLoss = (each: SnapshotSummary): boolean =>
-    each.insteadOf === insteadOf && isSameEtcd(backupBeforeLoss, each);
+    each.insteadOf === insteadOf && sharesClusterIdOrPeerUrl(backupBeforeLoss, each);
   const firstBackupAfterLoss =
-    (await findFirst(
+    (await findFirstMatchingSnapshot(
       snapshots.filter((id) => id > insteadOf),
       isAfterLoss,
     )) ?? liveBackup;
@@ -71,15 +71,15 @@ export async function findDataLoss(
     Infinity,
     await readSegmentsAfterSnapshot(cluster, backupBeforeLoss, signal),
   );
-  const time =
+  const lastWriteTime =
     segments.length === 0 ? new Date(backupBeforeLoss.time) : estimateLastWriteTime(segments.at(-1)!);
   const command = suggestCommand('recover', [backupBeforeLoss.id], { cluster: name, time: 'now' });
   return {
     snapshot: firstBackupAfterLoss.id,
     detectedAt: new Date(firstBackupAfterLoss.time),
-    lastWrite: { snapshot: backupBeforeLoss.id, revision, time },
+    lastWrite: { snapshot: backupBeforeLoss.id, revision, time: lastWriteTime },
     message:
-      `etcd lost its data: ${name} was at revision ${revision} at ${time.toISOString()}, ` +
+      `etcd lost its data: ${name} was at revision ${revision} at ${lastWriteTime.toISOString()}, ` +
       `and had started again without that data by ${firstBackupAfterLoss.time}`,
     advice:
       `To recover the last write before the loss, run \`${command}\` with your other options. The same snapshot and --time now also work ` +
@@ -99,7 +99,7 @@ function estimateLastWriteTime(segment: SegmentOutline): Date {
  * Compares peer URLs as well as cluster ids. A restore can change the cluster id, and losing the data then changes it
  * back, but the members keep their addresses.
  */
-export function isSameEtcd(
+export function sharesClusterIdOrPeerUrl(
   { etcd: a }: Pick<SnapshotSummary, 'etcd'>,
   { etcd: b }: Pick<SnapshotSummary, 'etcd'>,
 ): boolean {

@@ -71,63 +71,69 @@ export interface TimelineLink {
 
 /** @throws StorageError */
 export async function detectTimeline(
-  end: HistoryEnd | undefined,
+  historyEnd: HistoryEnd | undefined,
   observed: ObservedState,
 ): Promise<TimelineLink> {
-  const linkedRevision = end && (await findLastRevisionMatchingStore(end, observed));
+  const linkedRevision = historyEnd && (await findLastRevisionMatchingStore(historyEnd, observed));
   return linkedRevision === undefined
-    ? { timeline: (end?.highestTimeline ?? 0) + 1, linkedRevision: 0 }
-    : { timeline: end!.timeline, linkedRevision };
+    ? { timeline: (historyEnd?.highestTimeline ?? 0) + 1, linkedRevision: 0 }
+    : { timeline: historyEnd!.timeline, linkedRevision };
 }
 
 /** @returns undefined after a rollback */
 async function findLastRevisionMatchingStore(
-  end: HistoryEnd,
+  historyEnd: HistoryEnd,
   observed: ObservedState,
 ): Promise<number | undefined> {
-  if (end.etcdCluster !== observed.etcd.clusterId || (await hasRevisionFallen(end, observed)))
+  if (historyEnd.etcdCluster !== observed.etcd.clusterId || (await hasRevisionFallen(historyEnd, observed)))
     return undefined;
   const observedCheckpoints = findCheckpoints(
     observed.rows,
     observed.compactRevision,
-    new Set([...end.checkpoints.keys(), end.revision]),
+    new Set([...historyEnd.checkpoints.keys(), historyEnd.revision]),
   );
-  const checkpointComparison = compareCheckpoints(end.checkpoints, observedCheckpoints);
-  const lastHash =
-    end.lastRow?.epoch === observed.epoch ? observedCheckpoints.get(end.revision)?.hash : undefined;
-  const isSameTimeline = (end.snapshot.etcd.timeline ?? end.timeline) === end.timeline;
-  const overlap = observed.rows && isSameTimeline ? await observed.compareRows(end.snapshot) : undefined;
+  const checkpointComparison = compareCheckpoints(historyEnd.checkpoints, observedCheckpoints);
+  const observedLastRowHash =
+    historyEnd.lastRow?.epoch === observed.epoch
+      ? observedCheckpoints.get(historyEnd.revision)?.hash
+      : undefined;
+  const isSameTimeline = (historyEnd.snapshot.etcd.timeline ?? historyEnd.timeline) === historyEnd.timeline;
+  const overlap =
+    observed.rows && isSameTimeline ? await observed.compareRows(historyEnd.snapshot) : undefined;
   if (
     checkpointComparison.hasDiverged ||
     overlap?.hasDiverged === true ||
-    (lastHash !== undefined && lastHash !== end.lastRow?.hash)
+    (observedLastRowHash !== undefined && observedLastRowHash !== historyEnd.lastRow?.hash)
   )
     return undefined;
 
   const linkedRevision = Math.max(
     1,
-    lastHash === undefined ? checkpointComparison.sharedRevision : end.revision,
+    observedLastRowHash === undefined ? checkpointComparison.sharedRevision : historyEnd.revision,
     overlap?.sharedRevision ?? 0,
   );
-  if (linkedRevision >= end.revision) return linkedRevision;
+  if (linkedRevision >= historyEnd.revision) return linkedRevision;
   // etcd has compacted the end of the stored history, or has not reached it yet. Only the older rows can link the new
   // snapshot to the stored history.
   const hasOnlyUnrelatedOldRows = overlap !== undefined && overlap.olderRows > 0 && linkedRevision === 1;
   return hasOnlyUnrelatedOldRows ||
-    hasRaftIndexFallen(end, observed) ||
-    hasRevisionBumpAfter(observed.rows, end.revision)
+    hasRaftIndexFallen(historyEnd, observed) ||
+    hasRevisionBumpAfter(observed.rows, historyEnd.revision)
     ? undefined
     : linkedRevision;
 }
 
-async function hasRevisionFallen(end: HistoryEnd, observed: ObservedState): Promise<boolean> {
+async function hasRevisionFallen(historyEnd: HistoryEnd, observed: ObservedState): Promise<boolean> {
   const revision = Math.max(1, observed.revision);
-  if (end.revision <= revision) return false;
-  if (observed.isConfirmed && getWriteTimeUpperBoundMs(end.newest) + CLOCK_MARGIN_MS < observed.startedAtMs)
+  if (historyEnd.revision <= revision) return false;
+  if (
+    observed.isConfirmed &&
+    getWriteTimeUpperBoundMs(historyEnd.newest) + CLOCK_MARGIN_MS < observed.startedAtMs
+  )
     return true;
   // The store may be ahead because another process stored newer writes during this backup. Only the cluster can tell.
   const currentRevision = await observed.readClusterRevision();
-  return currentRevision !== undefined && currentRevision < end.revision;
+  return currentRevision !== undefined && currentRevision < historyEnd.revision;
 }
 
 /** `etcdutl snapshot restore` resets the Raft index, which otherwise never decreases. */

@@ -15,7 +15,7 @@ const REQUESTS_AT_ONCE = 4;
 export class EndedLeases {
   readonly #client: Pick<EtcdClient, 'readKeys'>;
   readonly #limit = createLimiter(REQUESTS_AT_ONCE);
-  #waiting = 0;
+  #pendingLookupCount = 0;
   /** Counts failed lease lookups, so that the requests that were already waiting can be dropped after a failure. */
   #failures = 0;
 
@@ -27,17 +27,17 @@ export class EndedLeases {
    * Whether a revision only deleted keys of one lease. Kubernetes attaches leases only to kinds whose deletion is
    * routine anyway, so etcd is not asked about Kubernetes keys.
    */
-  check({ revision, rows }: WatchedRows): Promise<boolean> | undefined {
-    if (this.#waiting >= MAX_WAITING || rows.some(({ key }) => key.length !== TOMBSTONE_KEY_SIZE))
+  detectLeaseEndDeletion({ revision, rows }: WatchedRows): Promise<boolean> | undefined {
+    if (this.#pendingLookupCount >= MAX_WAITING || rows.some(({ key }) => key.length !== TOMBSTONE_KEY_SIZE))
       return undefined;
     const firstAndLastKeys = [...new Set([rows[0]!, rows.at(-1)!])].map(copyUserKey);
     if (firstAndLastKeys.some((key) => key.length === 0 || getResourceKind(key) !== '')) return undefined;
     const failureCountAtEnqueue = this.#failures;
-    this.#waiting++;
+    this.#pendingLookupCount++;
     return this.#limit(
       async () =>
         failureCountAtEnqueue === this.#failures && this.#keysHaveSameLease(firstAndLastKeys, revision - 1n),
-    ).finally(() => this.#waiting--);
+    ).finally(() => this.#pendingLookupCount--);
   }
 
   async #keysHaveSameLease(keys: readonly Uint8Array[], revision: bigint): Promise<boolean> {

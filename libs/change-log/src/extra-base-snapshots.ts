@@ -56,7 +56,10 @@ export class ExtraBaseSnapshots {
   }
 
   /** Counts a stored segment. A snapshot runs in the background, so that it never delays the next segment. */
-  recordSegment({ etcdCluster, timeline, after, to }: SegmentDescription, rowBytes: number): void {
+  recordSegmentAndSnapshotIfDue(
+    { etcdCluster, timeline, after, to }: SegmentDescription,
+    rowBytes: number,
+  ): void {
     this.#storedBytes += estimateReplayCost([{ after, to, rowBytes }]);
     if (this.#storedBytes < this.#nextCheckAtBytes || performance.now() < this.#notBefore) return;
     this.#running ??= this.#takeSnapshotIfNeeded({ etcdCluster, timeline })
@@ -70,32 +73,33 @@ export class ExtraBaseSnapshots {
   }
 
   async #takeSnapshotIfNeeded(origin: Origin): Promise<void> {
-    const { extraBases, inStore, limitConcurrency, note, warn, signal } = this.#options;
+    const { extraBases, withStoredCluster, limitConcurrency, note, warn, signal } = this.#options;
     if (extraBases === undefined || signal.aborted) return;
     const { minIntervalMs = MIN_INTERVAL_MS, limitConcurrency: limitSnapshots } = extraBases;
     const storedBytes = this.#storedBytes;
-    const measureNow = (): Promise<ReplaySize> =>
-      inStore((cluster) => this.#measureReplaySinceLastBase(cluster, origin));
+    const measureReplaySize = (): Promise<ReplaySize> =>
+      withStoredCluster((cluster) => this.#measureReplaySinceLastBase(cluster, origin));
     const measureWithConcurrencyLimit = (): Promise<ReplaySize> =>
-      limitConcurrency?.(measureNow) ?? measureNow();
+      limitConcurrency?.(measureReplaySize) ?? measureReplaySize();
     const takeSnapshotIfReplayTooLong = async (size: ReplaySize): Promise<ReplaySize> => {
       if (size.bytes <= size.limit) return size;
       note?.('taking an extra base snapshot, so that restores replay less of the change log');
-      await extraBases.take(signal);
+      await extraBases.takeSnapshot(signal);
       this.#notBefore = performance.now() + minIntervalMs;
       return { ...size, bytes: 0 };
     };
     try {
-      const size = await measureWithConcurrencyLimit();
+      const replaySize = await measureWithConcurrencyLimit();
       // Another snapshot may have been stored while this cluster waited for the concurrency limit, so the size is measured again.
-      const { bytes, limit } = await (limitSnapshots === undefined || size.bytes <= size.limit
-        ? takeSnapshotIfReplayTooLong(size)
+      const { bytes, limit } = await (limitSnapshots === undefined || replaySize.bytes <= replaySize.limit
+        ? takeSnapshotIfReplayTooLong(replaySize)
         : unlessAborted(
             limitSnapshots(() => measureWithConcurrencyLimit().then(takeSnapshotIfReplayTooLong)),
             signal,
           ));
-      const step = limit * STEP_SHARE;
-      this.#nextCheckAtBytes = storedBytes + Math.max(step, limit - bytes) + Math.random() * step;
+      const checkIntervalBytes = limit * STEP_SHARE;
+      this.#nextCheckAtBytes =
+        storedBytes + Math.max(checkIntervalBytes, limit - bytes) + Math.random() * checkIntervalBytes;
     } catch (error) {
       if (this.#options.signal.aborted) return;
       if (!isKlosetError(error) || error.code === 'key.ended') throw error;

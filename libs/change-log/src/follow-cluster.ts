@@ -49,27 +49,27 @@ export async function followCluster(options: FollowOptions): Promise<void> {
   };
   const watchOptions = { ...options, signal: AbortSignal.any([signal, failureController.signal]) };
   const extraBases = new ExtraBaseSnapshots(watchOptions, abortWithError);
-  const storePromise = storeSegments(
-    { pending: pendingSegments, times: storedUntilTracker, clock },
+  const storeSegmentsPromise = storeSegments(
+    { pendingSegments, storedUntilTracker, clock },
     extraBases,
     endController.signal,
     options,
   ).catch((error: unknown) => failureController.abort(error));
   const watcher = new ClusterWatcher(
     watchOptions,
-    { pending: pendingSegments, times: storedUntilTracker, clock },
+    { pendingSegments, storedUntilTracker, clock },
     abortWithError,
   );
   // If the machine was reverted together with etcd, the watch is still open, but the store holds later revisions that
   // etcd no longer has.
   clock.onJump = (lastCertainMs) => {
-    pendingSegments.withdrawTimes(lastCertainMs);
+    pendingSegments.invalidateBufferedWriteTimes(lastCertainMs);
     watcher.reconnect();
   };
   await watcher.run().catch(abortWithError);
   if (signal.aborted) pendingSegments.closeLastSegment();
   endController.abort();
-  await storePromise;
+  await storeSegmentsPromise;
   pendingSegments.releaseBudget();
   await extraBases.waitUntilIdle();
   failureController.signal.throwIfAborted();
@@ -77,11 +77,11 @@ export async function followCluster(options: FollowOptions): Promise<void> {
 
 /** Stores queued segments until the watcher has ended. While the store is unavailable, they stay in the queue. */
 async function storeSegments(
-  { pending, times: storedUntilTracker, clock }: FollowerState,
+  { pendingSegments, storedUntilTracker, clock }: FollowerState,
   extraBases: ExtraBaseSnapshots,
   ended: AbortSignal,
   {
-    inStore,
+    withStoredCluster,
     everyMs,
     firstIntervalMs = everyMs,
     note,
@@ -95,34 +95,38 @@ async function storeSegments(
   let [keyCheckedAt, progressLoggedAt] = [Date.now(), Date.now()];
   let isStoreUnavailable = false;
   let storedRevision: number | undefined;
-  let prefixes: string[] | undefined;
+  let kubernetesPrefixes: string[] | undefined;
   const budgetParticipant = { wake: () => undefined };
   const writer = new SegmentWriter({
     rollsUp: everyMs >= ROLLED_UP_INTERVALS_MS.from && everyMs < ROLLED_UP_INTERVALS_MS.below,
     holdMemory: (bytes) => {
       if (!ended.aborted) memoryBudget?.setUsage(budgetParticipant, bytes);
-      return memoryBudget?.isFull(bytes) === true;
+      return memoryBudget?.isFullForParticipant(bytes) === true;
     },
     onPut: (cluster, id, description) => onPut?.(cluster, id, description?.activity),
     limitConcurrency,
     signal: ended,
     warn,
   });
-  ended.addEventListener('abort', () => memoryBudget?.leave(budgetParticipant));
+  ended.addEventListener('abort', () => memoryBudget?.removeParticipant(budgetParticipant));
   const storeReadySegments = async (cluster: Cluster): Promise<void> => {
     for (
-      let nextSegment = pending.oldestReadySegment();
+      let nextSegment = pendingSegments.oldestReadySegment();
       nextSegment !== undefined;
-      nextSegment = pending.oldestReadySegment()
+      nextSegment = pendingSegments.oldestReadySegment()
     ) {
-      if ((await nextSegment.timeline) !== undefined) prefixes ??= await readKubernetesPrefixes(cluster);
+      if ((await nextSegment.timeline) !== undefined)
+        kubernetesPrefixes ??= await readKubernetesPrefixes(cluster);
       // The wait for a base snapshot can be long, so synchronize with the store's clock just before the upload.
       if ((await nextSegment.timeline) !== undefined) await clock.synchronize(cluster.store.storage);
-      const description = await nextSegment.buildHeader(prefixes);
+      const segmentHeader = await nextSegment.buildHeader(kubernetesPrefixes);
       // The watcher may have discarded revisions while the description was awaited.
-      if (nextSegment !== pending.oldestReadySegment() || description.to !== nextSegment.endPosition.revision)
+      if (
+        nextSegment !== pendingSegments.oldestReadySegment() ||
+        segmentHeader.to !== nextSegment.endPosition.revision
+      )
         continue;
-      if (description.timeline !== undefined) {
+      if (segmentHeader.timeline !== undefined) {
         const { rows, receivedAt } = nextSegment;
         if (Date.now() - keyCheckedAt > STORE_CHECK_MS) {
           await recheckEpochBeforeCommit(cluster, {
@@ -132,9 +136,13 @@ async function storeSegments(
           });
           keyCheckedAt = Date.now();
         }
-        nextSegment.chain.previous = await writer.put(cluster, { description, rows }, receivedAt);
-        extraBases.recordSegment(description, rows.bytes.length);
-        storedRevision = description.to;
+        nextSegment.chain.previous = await writer.put(
+          cluster,
+          { description: segmentHeader, rows },
+          receivedAt,
+        );
+        extraBases.recordSegmentAndSnapshotIfDue(segmentHeader, rows.bytes.length);
+        storedRevision = segmentHeader.to;
         storedUntilTracker.recordStoredRevision(storedRevision);
         if (isStoreUnavailable || Date.now() - progressLoggedAt > PROGRESS_NOTE_MS) {
           note?.(
@@ -144,29 +152,29 @@ async function storeSegments(
         }
         isStoreUnavailable = false;
       }
-      pending.remove(nextSegment);
+      pendingSegments.remove(nextSegment);
     }
   };
   for (let intervalMs = Math.min(firstIntervalMs, everyMs); ; intervalMs = everyMs) {
-    await pending.waitUntilDue(intervalMs, ended);
-    if (pending.oldestReadySegment() === undefined) break;
+    await pendingSegments.waitUntilDueAndCloseSegment(intervalMs, ended);
+    if (pendingSegments.oldestReadySegment() === undefined) break;
     try {
-      await inStore(async (cluster) => {
-        while (pending.oldestReadySegment() !== undefined) {
+      await withStoredCluster(async (cluster) => {
+        while (pendingSegments.oldestReadySegment() !== undefined) {
           await storeReadySegments(cluster);
-          await pending.waitUntilDue(everyMs, ended);
+          await pendingSegments.waitUntilDueAndCloseSegment(everyMs, ended);
         }
         await writer.close(cluster);
       });
     } catch (error) {
       if (!isKlosetError(error) || error.code === 'key.ended') throw error;
       // The follower does not fail at shutdown if only its last heartbeat cannot be stored.
-      if (ended.aborted && pending.isEmpty) break;
+      if (ended.aborted && pendingSegments.isEmpty) break;
       if (!isStoreUnavailable)
         warn?.(`the store is unavailable, so changes are buffered in memory: ${error.message}`);
       if (ended.aborted) {
         warn?.(
-          `stopped, but the changes after revision ${pending.oldestReadySegment()?.from.revision ?? storedRevision} are not stored. The next start reads them from etcd again, unless it has compacted them`,
+          `stopped, but the changes after revision ${pendingSegments.oldestReadySegment()?.from.revision ?? storedRevision} are not stored. The next start reads them from etcd again, unless it has compacted them`,
         );
         throw error;
       }

@@ -10,7 +10,7 @@ export const RETRY_MS = 5_000;
 
 interface ExtraBaseOptions {
   /** Takes a snapshot with the labels `EXTRA_BASE_LABELS`. After a failure, the follower warns and tries again later. */
-  readonly take: (signal: AbortSignal) => Promise<unknown>;
+  readonly takeSnapshot: (signal: AbortSignal) => Promise<unknown>;
   /** Limits how many clusters take an extra base snapshot at once. Default: no limit. */
   readonly limitConcurrency?: FollowOptions['limitConcurrency'];
   /** The shortest time between two attempts. Default: ten minutes. */
@@ -21,7 +21,7 @@ interface ExtraBaseOptions {
 
 export interface FollowOptions extends Pick<Observer, 'note' | 'warn'> {
   /** Opens the cluster's part of the store while `work` runs. It is called again after a failure, because a disk may have been remounted. */
-  readonly inStore: <T>(work: (cluster: Cluster) => Promise<T>) => Promise<T>;
+  readonly withStoredCluster: <T>(work: (cluster: Cluster) => Promise<T>) => Promise<T>;
   /** A function is called for each connection attempt, so that changed credentials are picked up. */
   readonly connection: EtcdConnection | (() => Promise<EtcdConnection>);
   /**
@@ -29,7 +29,7 @@ export interface FollowOptions extends Pick<Observer, 'note' | 'warn'> {
    *
    * @param revision that the snapshot must reach
    */
-  readonly backUp: (revision: number) => Promise<Pick<SnapshotSummary, 'revision' | 'etcd'>>;
+  readonly takeFullSnapshot: (revision: number) => Promise<Pick<SnapshotSummary, 'revision' | 'etcd'>>;
   /** Keeps restores fast with further snapshots when the change log grows. Default: none are taken. */
   readonly extraBases?: ExtraBaseOptions | undefined;
   /** How often buffered changes are stored. */

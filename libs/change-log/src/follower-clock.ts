@@ -1,6 +1,6 @@
 import { STORE_FILE } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
-import { clockOffset } from '@etcd-kloset/snapshot-io';
+import { estimateStoreClockOffsetMs } from '@etcd-kloset/snapshot-io';
 
 /**
  * A difference of this size counts as a clock jump, because the store's clock and the monotonic clock never drift this
@@ -26,19 +26,19 @@ export class FollowerClock {
   onJump: (lastCertainMs: number) => void = () => undefined;
 
   /** The store's time, which all writers share. It orders their observations. */
-  storeNow(): number {
+  getStoreTimeMs(): number {
     return Math.floor(
       this.#getStoreMinusHostTimeMs() === 0 ? Date.now() : this.#storeOffsetMs! + performance.now(),
     );
   }
 
   /** Milliseconds since 1970. */
-  now(): number {
+  getLaterOfHostAndStoreMs(): number {
     return Date.now() + Math.max(0, this.#getStoreMinusHostTimeMs());
   }
 
   /** How far the two clocks disagree, or 0 if they agree. Either of them may be the wrong one. */
-  errorMs(): number {
+  getClockSkewMs(): number {
     return Math.abs(this.#getStoreMinusHostTimeMs());
   }
 
@@ -46,7 +46,7 @@ export class FollowerClock {
   #getStoreMinusHostTimeMs(): number {
     if (this.#storeOffsetMs === undefined) return 0;
     const hostTime = Date.now();
-    return clockOffset(
+    return estimateStoreClockOffsetMs(
       new Date(this.#storeOffsetMs + performance.now()),
       hostTime - this.#requestMs,
       hostTime,

@@ -39,7 +39,7 @@ export class HashRecorder {
     if (this.#isCollecting || performance.now() - this.#checkedAt < checkIntervalMs) return;
     this.#checkedAt = performance.now();
     this.#isCollecting = true;
-    this.#pending.expectHashes(
+    this.#pending.keepSegmentOpenForHashes(
       this.#recordCompactionAndHashes(client, revision, isUninterrupted)
         // A failure here needs no report, because the watch fails for the same reason.
         .catch(() => undefined)
@@ -58,11 +58,14 @@ export class HashRecorder {
       if (!isUninterrupted() || hashes.length === 0) return false;
       this.#hashedAt = performance.now();
       this.#pending.recordHashes(hashes);
-      const disagreement = describeMemberHashMismatch(hashes);
-      if (disagreement !== undefined) warn?.(`${disagreement}: one of them is corrupt`);
+      const hashMismatchMessage = describeMemberHashMismatch(hashes);
+      if (hashMismatchMessage !== undefined) warn?.(`${hashMismatchMessage}: one of them is corrupt`);
       return true;
     };
-    const oldestRevision = await client.oldestRevision(this.#compactRevision, lastReceivedRevision);
+    const oldestRevision = await client.findOldestReadableRevision(
+      this.#compactRevision,
+      lastReceivedRevision,
+    );
     if (oldestRevision > this.#compactRevision) {
       const currentRevision = Number(await client.linearizableRevision());
       if (!isUninterrupted()) return;

@@ -24,7 +24,7 @@ export class HeartbeatSchedule {
   }
 
   /** @returns within how many milliseconds the next segment will be stored */
-  recordSegment(hasChanges: boolean): number {
+  recordSegmentAndGetMaxDelayMs(hasChanges: boolean): number {
     this.#lastSegmentAt = performance.now();
     if (hasChanges) this.#lastChangeAt = this.#lastSegmentAt;
     return Math.ceil(this.#delayMs + this.#everyMs + SLACK_MS);

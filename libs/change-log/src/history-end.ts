@@ -74,20 +74,20 @@ export async function readHistoryEnd(
       : (await readNewestSegments(cluster, new Date(snapshot.time), signal)).filter(
           (each) => each.etcdCluster === etcdCluster && each.timeline !== undefined,
         );
-  const getPieceTimeline = (piece: HistoryPiece): number =>
+  const getTimelineNumber = (piece: HistoryPiece): number =>
     (isSegment(piece) ? piece.timeline : undefined) ?? recordedTimeline ?? 1;
-  const pieces = [snapshot, ...segments].sort(compareByObservationTime);
-  const newestPiece = pieces.at(-1)!;
-  const timeline = getPieceTimeline(newestPiece);
+  const snapshotAndSegments = [snapshot, ...segments].sort(compareByObservationTime);
+  const newestSnapshotOrSegment = snapshotAndSegments.at(-1)!;
+  const timelineNumber = getTimelineNumber(newestSnapshotOrSegment);
   return {
     ...buildHistoryTail(
-      newestPiece,
-      pieces.filter((each) => getPieceTimeline(each) === timeline),
+      newestSnapshotOrSegment,
+      snapshotAndSegments.filter((each) => getTimelineNumber(each) === timelineNumber),
     ),
     etcdCluster,
-    timeline,
-    highestTimeline: Math.max(...pieces.map(getPieceTimeline)),
-    newest: newestPiece,
+    timeline: timelineNumber,
+    highestTimeline: Math.max(...snapshotAndSegments.map(getTimelineNumber)),
+    newest: newestSnapshotOrSegment,
     snapshot,
   };
 }

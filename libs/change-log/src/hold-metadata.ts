@@ -9,28 +9,28 @@ const MAX_HELD_BYTES = 32 * 1024 * 1024;
  */
 export function withInMemoryMetadataCache({ cluster, map }: OpenedSnapshot): Cluster {
   const { cache: diskCache } = cluster.store;
-  const names = new Set([
+  const objectNamesToCache = new Set([
     ...map.tables.map(({ digest }) => tableName(cluster.id, digest)),
     ...map.bucketChunks.map(({ digest }) => chunkName(cluster.id, digest)),
   ]);
-  const objects = new Map<string, Buffer>();
+  const cachedObjects = new Map<string, Buffer>();
   let bytesLeft = MAX_HELD_BYTES;
   const cache: typeof diskCache = {
     // A reader may release the buffer, so each gets a copy.
     get: async (name, maxBytes) =>
-      objects.has(name) ? Buffer.from(objects.get(name)!) : diskCache?.get(name, maxBytes),
+      cachedObjects.has(name) ? Buffer.from(cachedObjects.get(name)!) : diskCache?.get(name, maxBytes),
     async put(name, parts) {
       // The reader may already have transferred the bytes to another thread.
       const isReadable = [parts].flat().every(({ buffer }) => !(buffer as ArrayBuffer).detached);
-      if (isReadable && names.delete(name)) {
+      if (isReadable && objectNamesToCache.delete(name)) {
         const bytes = Buffer.concat([parts].flat());
-        if ((bytesLeft -= bytes.length) >= 0) objects.set(name, bytes);
+        if ((bytesLeft -= bytes.length) >= 0) cachedObjects.set(name, bytes);
       }
       await diskCache?.put(name, parts);
     },
-    async forget(name) {
-      objects.delete(name);
-      await diskCache?.forget(name);
+    async evict(name) {
+      cachedObjects.delete(name);
+      await diskCache?.evict(name);
     },
   };
   return { ...cluster, store: { ...cluster.store, cache } };

@@ -1,7 +1,7 @@
 export { getResourceKind } from './write-activity-counter.ts';
 export { describeMemberHashMismatch } from './collect-member-hashes.ts';
 export { type ChangeLogGap, findDifferingSegments } from './compare-segments.ts';
-export { type DataLoss, findDataLoss, isSameEtcd } from './data-loss.ts';
+export { type DataLoss, findDataLoss, sharesClusterIdOrPeerUrl } from './data-loss.ts';
 export {
   detectTimeline,
   findCheckpoints,

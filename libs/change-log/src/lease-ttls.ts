@@ -23,16 +23,16 @@ export class LeaseRequests {
   }
 
   /** Starts a request for each lease that these rows use for the first time. */
-  requestNewLeases(rows: readonly WatchedRow[]): readonly LeaseAnswer[] {
-    const answers: LeaseAnswer[] = [];
+  requestTtlsOfNewLeases(rows: readonly WatchedRow[]): readonly LeaseAnswer[] {
+    const ttlPromises: LeaseAnswer[] = [];
     for (const { value } of rows) {
       const lease = parseCanonicalKeyValue(value, 0, value.length, this.#fields) ? this.#fields.lease : 0n;
       if (lease === 0n || this.#requested.has(lease) || this.#outstanding >= MAX_OUTSTANDING) continue;
       if (this.#requested.size >= MAX_REMEMBERED) this.#requested.clear();
       this.#requested.add(lease);
-      answers.push(this.#fetchGrantedTtl(lease));
+      ttlPromises.push(this.#fetchGrantedTtl(lease));
     }
-    return answers;
+    return ttlPromises;
   }
 
   async #fetchGrantedTtl(lease: bigint): LeaseAnswer {

@@ -19,20 +19,20 @@ export class SharedMemoryBudget {
   }
 
   setUsage(participant: Participant, bytes: number): void {
-    const change = bytes - (this.#usage.get(participant) ?? 0);
+    const deltaBytes = bytes - (this.#usage.get(participant) ?? 0);
     this.#usage.set(participant, bytes);
-    this.#bytes += change;
-    if (change < 0) this.#wakeAll();
+    this.#bytes += deltaBytes;
+    if (deltaBytes < 0) this.#wakeAll();
   }
 
-  leave(participant: Participant): void {
+  removeParticipant(participant: Participant): void {
     this.#bytes -= this.#usage.get(participant) ?? 0;
     this.#usage.delete(participant);
     this.#wakeAll();
   }
 
   /** Whether a participant that uses this many bytes has to wait. */
-  isFull(bytes: number): boolean {
+  isFullForParticipant(bytes: number): boolean {
     return this.#bytes >= this.#maxBytes && bytes >= this.#maxBytes / this.#usage.size;
   }
 

@@ -23,18 +23,18 @@ export class KeyVersions {
    * Records a change. If an earlier change of the key was missed, it returns the revision at which the key
    * was last seen.
    */
-  recordChange(keyValue: Uint8Array, revision: number): number | undefined {
+  recordChangeAndDetectGap(keyValue: Uint8Array, revision: number): number | undefined {
     const fields = this.#fields;
     // A row with unknown fields, from a newer etcd, is not checked.
     if (!parseCanonicalKeyValue(keyValue, 0, keyValue.length, fields)) return undefined;
     this.#hasher.hash(keyValue, fields.keyStart, fields.keyEnd);
-    const { low, high } = this.#hasher;
-    const slot = this.#slots.slotIndex(low);
+    const { low: keyHashLow, high: keyHashHigh } = this.#hasher;
+    const slot = this.#slots.slotIndex(keyHashLow);
     const { hashes, versions, revisions } = this.#slots;
-    const isKnown = hashes[2 * slot] === low && hashes[2 * slot + 1] === high;
+    const isKnown = hashes[2 * slot] === keyHashLow && hashes[2 * slot + 1] === keyHashHigh;
     const [lastSeenRevision, seenVersion] = [revisions[slot]!, versions[slot]!];
     // A deletion has no version.
-    this.#slots.put(low, high, fields.version, revision);
+    this.#slots.put(keyHashLow, keyHashHigh, fields.version, revision);
     if (this.#slots.isFull && this.#slots.count < MAX_SLOTS) this.#slots = this.#slots.withDoubledSize();
     if (!isKnown || lastSeenRevision === 0) return undefined;
     const isNextVersion = fields.version === 0 ? seenVersion > 0 : fields.version === seenVersion + 1;

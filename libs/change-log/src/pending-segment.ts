@@ -43,7 +43,7 @@ export interface Arrival {
    * disconnected.
    */
   readonly isLate: boolean;
-  /** See `FollowerClock.errorMs`. */
+  /** See `FollowerClock.getClockSkewMs`. */
   readonly clockErrorMs?: number | undefined;
   /** For a late revision: the last time at which the follower was up to date, if that is known. */
   readonly notBeforeMs?: number | undefined;
@@ -89,7 +89,7 @@ export class PendingSegment {
     this.chain = chain;
   }
 
-  add({ revision, rows }: WatchedRows, arrival: Arrival, isLeaseEnd?: Promise<boolean>): void {
+  addRevision({ revision, rows }: WatchedRows, arrival: Arrival, isLeaseEnd?: Promise<boolean>): void {
     const bytes = concatUnpooled(rows.flatMap(({ key, value }) => [key, value]));
     this.revisions.push({
       ...arrival,
@@ -138,11 +138,14 @@ export class PendingSegment {
     const timelyArrivals = this.revisions
       .filter(({ isLate }) => !isLate)
       .map(({ revision, atMs }): WriteTime => [revision, atMs]);
-    const clockError = this.revisions.reduce((most, { clockErrorMs = 0 }) => Math.max(most, clockErrorMs), 0);
+    const maxClockErrorMs = this.revisions.reduce(
+      (maxErrorMs, { clockErrorMs = 0 }) => Math.max(maxErrorMs, clockErrorMs),
+      0,
+    );
     const leaseEndRevisions = new Set<number>();
     for (const { revision, isLeaseEnd } of this.revisions)
       if (isLeaseEnd !== undefined && (await isLeaseEnd)) leaseEndRevisions.add(revision);
-    const leases = (await Promise.all(this.leases)).filter((answer) => answer !== undefined);
+    const leaseTtls = (await Promise.all(this.leases)).filter((answer) => answer !== undefined);
     return {
       etcdCluster: this.from.etcdCluster,
       timeline: await this.timeline,
@@ -154,14 +157,14 @@ export class PendingSegment {
       ]),
       writeTimes: encodeWriteTimes(timelyArrivals),
       notBefore: this.revisions[0]?.notBeforeMs,
-      clockError: clockError === 0 ? undefined : Math.ceil(clockError),
+      clockError: maxClockErrorMs === 0 ? undefined : Math.ceil(maxClockErrorMs),
       before: this.before?.firstRow,
       beforeLaterRows: this.before?.laterRows,
       previous: this.chain.previous,
       ...this.liveness,
       compacted: this.compacted,
       hashes: this.hashes.length === 0 ? undefined : this.hashes,
-      leases: leases.length === 0 ? undefined : Object.fromEntries(leases),
+      leases: leaseTtls.length === 0 ? undefined : Object.fromEntries(leaseTtls),
       activity: this.#countActivity(prefixes, leaseEndRevisions),
     };
   }
@@ -183,7 +186,7 @@ export class PendingSegment {
           continue;
         }
         const isParsed = parseCanonicalKeyValue(bytes, valueStart, end, fields);
-        const value = { start: fields.valueStart, end: fields.valueEnd };
+        const valueBounds = { start: fields.valueStart, end: fields.valueEnd };
         const key = bytes.toString('latin1', keyBounds.keyStart, keyBounds.keyEnd);
         if (
           isParsed &&
@@ -194,12 +197,16 @@ export class PendingSegment {
           const prefix = inferApiServerPrefix(
             bytes,
             { start: keyBounds.keyStart, end: keyBounds.keyEnd },
-            value,
+            valueBounds,
           );
           if (prefix !== undefined) prefixes.push(prefix);
         }
         const isUpdate = isParsed && fields.version > 1;
-        counter.addWrite(change, prefixes, isUpdate ? bytes.subarray(value.start, value.end) : undefined);
+        counter.addWrite(
+          change,
+          prefixes,
+          isUpdate ? bytes.subarray(valueBounds.start, valueBounds.end) : undefined,
+        );
       }
     }
     return counter.entries;

@@ -29,12 +29,12 @@ function take(): PendingSegment | undefined {
 
 describe('pending segments', () => {
   it('record one time for each second, and none for revisions that were received late', async () => {
-    pending.add(revision(11), at(100, true));
-    pending.add(revision(12), at(101));
-    pending.add(revision(13), at(101));
-    pending.add(revision(14), at(103));
+    pending.addRevision(revision(11), at(100, true));
+    pending.addRevision(revision(12), at(101));
+    pending.addRevision(revision(13), at(101));
+    pending.addRevision(revision(14), at(103));
     // The clock was set back.
-    pending.add(revision(15), at(90));
+    pending.addRevision(revision(15), at(90));
     pending.closeOpenSegment();
     expect(await take()!.buildHeader()).toMatchObject({ etcdCluster: 'c', after: 10, to: 11, times: [] });
     expect(await take()!.buildHeader()).toMatchObject({
@@ -50,8 +50,8 @@ describe('pending segments', () => {
   });
 
   it('keep no more memory alive than their rows need', () => {
-    pending.add(revision(11), at(100));
-    pending.add(revision(12), at(101));
+    pending.addRevision(revision(11), at(100));
+    pending.addRevision(revision(12), at(101));
     pending.closeOpenSegment();
     const { revisions, rows } = take()!;
     const excessBytes = [...revisions, rows].map(({ bytes }) => bytes.buffer.byteLength - bytes.length);
@@ -67,7 +67,10 @@ describe('pending segments', () => {
     ];
     for (const [index, key] of keys.entries()) {
       const [rowKey, value] = encodeRow({ main: 11 + index, key, value: index === 1 ? undefined : 'v' });
-      pending.add({ revision: BigInt(11 + index), rows: [{ key: rowKey, value }], gap: undefined }, at(61));
+      pending.addRevision(
+        { revision: BigInt(11 + index), rows: [{ key: rowKey, value }], gap: undefined },
+        at(61),
+      );
     }
     pending.closeOpenSegment();
     expect((await take()!.buildHeader()).activity).toEqual([
@@ -88,7 +91,7 @@ describe('pending segments', () => {
     for (const [index, key] of keys.entries()) {
       const [rowKey, value] = encodeRow({ main: 11 + index, key, value: undefined });
       const rows = { revision: BigInt(11 + index), rows: [{ key: rowKey, value }], gap: undefined };
-      pending.add(rows, at(61), [], Promise.resolve(key === '/locks/1'));
+      pending.addRevision(rows, at(61), [], Promise.resolve(key === '/locks/1'));
     }
     pending.closeOpenSegment();
     const { activity } = await take()!.buildHeader(['/tenant-a/']);
@@ -103,9 +106,9 @@ describe('pending segments', () => {
   });
 
   it('can be discarded from a gap on', async () => {
-    for (const main of [11, 12, 13]) pending.add(revision(main), at(main));
+    for (const main of [11, 12, 13]) pending.addRevision(revision(main), at(main));
     pending.closeOpenSegment();
-    pending.add(revision(14), at(14));
+    pending.addRevision(revision(14), at(14));
     pending.discardAfter(12);
     expect(await take()!.buildHeader()).toMatchObject({
       after: 10,
@@ -121,9 +124,9 @@ describe('pending segments', () => {
   it('are due at once when they are large, and are limited in size', async () => {
     const large = 'x'.repeat(1024 * 1024);
     let main = 10;
-    while (!pending.isFull) pending.add(revision(++main, large), at(main));
+    while (!pending.isFull) pending.addRevision(revision(++main, large), at(main));
     expect(main).toBeLessThan(80);
-    await pending.waitUntilDue(3_600_000, never);
+    await pending.waitUntilDueAndCloseSegment(3_600_000, never);
     let isThere = false;
     const budget = pending.waitForSpace(never).then(() => (isThere = true));
     await new Promise(setImmediate);
@@ -142,7 +145,7 @@ describe('pending segments', () => {
     let main = 10;
     const fill = (rows: PendingSegments): number => {
       const before = main;
-      while (!rows.isFull) rows.add(revision(++main, large), at(main));
+      while (!rows.isFull) rows.addRevision(revision(++main, large), at(main));
       return main - before;
     };
     expect(fill(busy)).toBeGreaterThan(50);

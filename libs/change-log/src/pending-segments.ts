@@ -53,7 +53,7 @@ export class PendingSegments {
 
   /** Gives up this queue's share of the memory budget. */
   releaseBudget(): void {
-    this.#budget?.leave(this);
+    this.#budget?.removeParticipant(this);
   }
 
   /** Makes all waiting calls check their condition again. */
@@ -78,7 +78,7 @@ export class PendingSegments {
    * Records that a watch begins. A segment never spans two watches, because etcd may have been rolled back and forth in
    * between.
    */
-  recordConnection(connectedAt: number, revision: number, askedAt: number): void {
+  recordWatchStart(connectedAt: number, revision: number, askedAt: number): void {
     this.#closeSegmentAtWatchEnd();
     this.#contact = { connectedAt, seenAt: askedAt };
     this.#head = undefined;
@@ -107,9 +107,9 @@ export class PendingSegments {
    * Invalidates the timestamps of all changes that are not stored yet, because they were measured with a clock that had
    * stood still.
    */
-  withdrawTimes(lastCertainMs: number): void {
+  invalidateBufferedWriteTimes(lastCertainMs: number): void {
     this.closeOpenSegment();
-    const [atMs, connectedAt] = [this.#clock.now(), this.#clock.storeNow()];
+    const [atMs, connectedAt] = [this.#clock.getLaterOfHostAndStoreMs(), this.#clock.getStoreTimeMs()];
     this.#contact = { connectedAt, seenAt: lastCertainMs };
     this.#head = undefined;
     if (this.#open !== undefined) this.#open.liveness = {};
@@ -134,7 +134,7 @@ export class PendingSegments {
   }
 
   /** Keeps the open segment open briefly for requested hashes. On a quiet cluster, the next segment may be stored much later. */
-  expectHashes(recorded: Promise<void>): void {
+  keepSegmentOpenForHashes(recorded: Promise<void>): void {
     this.#expectedHashes = recorded;
   }
 
@@ -142,7 +142,7 @@ export class PendingSegments {
     this.#open!.hashes.push(...hashes);
   }
 
-  add(
+  addRevision(
     revision: WatchedRows,
     arrival: Arrival,
     leases: readonly LeaseAnswer[] = [],
@@ -151,7 +151,7 @@ export class PendingSegments {
     // Late revisions get segments of their own. Readers recognise them by the missing write times.
     if (this.#open!.revisions.at(-1)?.isLate === !arrival.isLate) this.closeOpenSegment();
     const openSegment = this.#open!;
-    openSegment.add(revision, arrival, isLeaseEnd);
+    openSegment.addRevision(revision, arrival, isLeaseEnd);
     openSegment.leases.push(...leases);
     openSegment.liveness.upToDateAt =
       this.#head?.revision === openSegment.endPosition.revision ? this.#head.atMs : undefined;
@@ -192,9 +192,11 @@ export class PendingSegments {
   }
 
   #closeSegment(open: PendingSegment): void {
-    const nextRecordBy = this.#clock.storeNow() + this.#heartbeats.recordSegment(open.revisions.length > 0);
+    const nextRecordBy =
+      this.#clock.getStoreTimeMs() +
+      this.#heartbeats.recordSegmentAndGetMaxDelayMs(open.revisions.length > 0);
     open.liveness = { ...open.liveness, ...this.#contact, nextRecordBy };
-    open.closedAtMs = this.#clock.now();
+    open.closedAtMs = this.#clock.getLaterOfHostAndStoreMs();
     this.#closedAt = performance.now();
     this.#recordedUpToDateAt = open.liveness.upToDateAt ?? this.#recordedUpToDateAt;
     this.#closed.push(open);
@@ -213,7 +215,7 @@ export class PendingSegments {
   }
 
   /** Waits until a segment should be stored: after the interval if anything is buffered, or earlier if a segment is full. */
-  async waitUntilDue(intervalMs: number, signal: AbortSignal): Promise<void> {
+  async waitUntilDueAndCloseSegment(intervalMs: number, signal: AbortSignal): Promise<void> {
     const timeoutController = new AbortController();
     const timer = setTimeout(
       () => timeoutController.abort(),
@@ -238,7 +240,7 @@ export class PendingSegments {
   }
 
   get isFull(): boolean {
-    return this.#bytes >= MAX_BUFFERED_BYTES || this.#budget?.isFull(this.#bytes) === true;
+    return this.#bytes >= MAX_BUFFERED_BYTES || this.#budget?.isFullForParticipant(this.#bytes) === true;
   }
 
   /** Waits until more changes may be buffered, or the signal is aborted. */

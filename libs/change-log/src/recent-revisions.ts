@@ -43,7 +43,9 @@ export async function readRecentRevisions(
 ): Promise<RecentRevisions> {
   const recentRevisions = new RecentRevisions(to);
   // Start after the compaction revision, because that revision itself may lack its deletions.
-  const startRevision = BigInt((await client.oldestRevision(Math.max(1, to - COMPARED_REVISIONS), to)) + 1);
+  const startRevision = BigInt(
+    (await client.findOldestReadableRevision(Math.max(1, to - COMPARED_REVISIONS), to)) + 1,
+  );
   if (startRevision > to) return recentRevisions;
   try {
     for await (const receivedRevision of convertWatchEventsToRows(

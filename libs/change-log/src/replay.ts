@@ -63,7 +63,7 @@ export async function replayChangeLog(
     maxHeldBytes > 0 && snapshot.original === undefined
       ? withInMemoryMetadataCache(snapshot)
       : snapshot.cluster;
-  const candidates = segments ?? (await readSegmentsAfterSnapshot(cluster, summary, signal));
+  const candidateSegments = segments ?? (await readSegmentsAfterSnapshot(cluster, summary, signal));
   const lastRowChecksums = await ignoreObjectError(
     readFirstRowChecksums(cluster, map, summary.revision),
     signal,
@@ -71,7 +71,7 @@ export async function replayChangeLog(
   const unusableIds = new Set<string>();
   const corruptSegments: SegmentOutline[] = [];
   for (;;) {
-    const plan = planReplay(summary, revision, candidates, unusableIds);
+    const plan = planReplay(summary, revision, candidateSegments, unusableIds);
     if (plan.reached < revision) throw missingRevisionsError(snapshot, revision, plan, corruptSegments);
     const startPosition = { revision: Math.max(1, summary.revision), crc: lastRowChecksums?.crc };
     const replayedChunks = new ReplayedChunks(cluster, startPosition, revision, maxHeldBytes);
@@ -84,14 +84,17 @@ export async function replayChangeLog(
     )) {
       if (rows === undefined) corruptSegments.push(head);
       const areEarlierSegmentsUsable = unusableIds.size === previousUnusableCount;
-      if (rows === undefined || (areEarlierSegmentsUsable && !replayedChunks.add(head, rows, chunk)))
+      if (
+        rows === undefined ||
+        (areEarlierSegmentsUsable && !replayedChunks.tryAddSegment(head, rows, chunk))
+      )
         unusableIds.add(head.id);
     }
     if (unusableIds.size > previousUnusableCount) continue;
     replayedChunks.buildTable();
-    const state = {
+    const replayedSnapshot = {
       ...snapshot,
-      cluster: { ...cluster, store: { ...cluster.store, storage: replayedChunks.storage() } },
+      cluster: { ...cluster, store: { ...cluster.store, storage: replayedChunks.createOverlayStorage() } },
       summary: {
         ...summary,
         // A bumped revision leaves revision numbers without any row.
@@ -108,7 +111,7 @@ export async function replayChangeLog(
       original: { summary, map },
       decodedChunks: new Map([...(snapshot.decodedChunks ?? []), ...replayedChunks.decodedChunks]),
     };
-    return { state, replayed: plan.segments };
+    return { state: replayedSnapshot, replayed: plan.segments };
   }
 }
 
@@ -140,7 +143,7 @@ async function* decryptSegments(
       chunkContext,
       chunkName(id, head.digest),
     );
-    const { index, values } = await openedChunk.sections();
+    const { index, values } = await openedChunk.decryptSections();
     return { head, rows: decodeRowsPayload(index, values), chunk };
   };
   // A replay that continues an earlier replay starts in the earlier replay's last segment.
@@ -204,7 +207,7 @@ class ReplayedChunks {
    * @returns false if the segment has a different row at the revision where it joins, which means that the
    * cluster was rolled back
    */
-  add(segment: SegmentOutline, rows: DecodedRows, encrypted: Uint8Array | undefined): boolean {
+  tryAddSegment(segment: SegmentOutline, rows: DecodedRows, encrypted: Uint8Array | undefined): boolean {
     const { digest, to } = segment;
     const reachedPosition = this.#reached;
     // Row hashes are left out, because only backups need them.
@@ -224,19 +227,19 @@ class ReplayedChunks {
     this.#reached = { revision: to, crc: getCrcAtRevision(to) };
     const section = buildTableSection({ digest, size: segment.rows.size }, columns);
     const { columns: _columns, ...sectionFields } = section;
-    const [tracker] = createEmptyLiveRowTrackers([
+    const [liveRowTracker] = createEmptyLiveRowTrackers([
       { ...sectionFields, table: '', section: this.#untabled.length, live: undefined },
     ]);
     for (let row = 0; row < columns.count; row++) {
       const revision = columns.main[row]!;
       // Segments can overlap, so rows that an earlier segment supplied are skipped.
       if (revision <= reachedPosition.revision || revision > Math.min(to, this.#until)) continue;
-      markLive(tracker!, row, 0);
+      markLive(liveRowTracker!, row, 0);
       this.last = revision;
     }
-    if (tracker!.rows === 0) return true;
-    this.rows += tracker!.rows;
-    this.#untabled.push({ section, chunk: withLiveMap(tracker!) });
+    if (liveRowTracker!.rows === 0) return true;
+    this.rows += liveRowTracker!.rows;
+    this.#untabled.push({ section, chunk: withLiveMap(liveRowTracker!) });
     if (this.#untabled.length === SEGMENTS_PER_TABLE) this.buildTable();
     const name = chunkName(this.#cluster.id, digest);
     this.#segments.set(name, segment);
@@ -261,13 +264,16 @@ class ReplayedChunks {
   }
 
   /** Returns the cluster's storage, extended by these chunks and tables. */
-  storage(): Storage {
+  createOverlayStorage(): Storage {
     return withSegmentChunks(this.#cluster, this.#segments, this.#objects);
   }
 }
 
 function missingRevisionsError(
-  { cluster: storeCluster, summary: { id, cluster, compactRevision, revision: last } }: OpenedSnapshot,
+  {
+    cluster: storeCluster,
+    summary: { id, cluster, compactRevision, revision: snapshotRevision },
+  }: OpenedSnapshot,
   revision: number,
   { reached, gapEnd, retractedBy }: ReplayPlan,
   corrupt: readonly SegmentOutline[],
@@ -287,8 +293,8 @@ function missingRevisionsError(
     `neither snapshot ${id} nor the change log after it holds revision ${revision}: ${missingText}`,
     {
       advice:
-        `The snapshot holds revisions ${Math.max(1, compactRevision)} to ${Math.max(1, last)}` +
-        `${reached > last ? `, and the change log continues to ${reached}` : ''}. ` +
+        `The snapshot holds revisions ${Math.max(1, compactRevision)} to ${Math.max(1, snapshotRevision)}` +
+        `${reached > snapshotRevision ? `, and the change log continues to ${reached}` : ''}. ` +
         cause +
         (retractedBy === undefined
           ? ''

@@ -61,15 +61,17 @@ export async function findResumePoint(
     await readSegmentsAfterSnapshot(cluster, summary),
   );
   const timeline = summary.etcd.timeline ?? segments.at(-1)?.timeline ?? 1;
-  const end = await readHistoryEnd(cluster, summary, [], undefined);
-  if (retractedBy !== undefined || end?.timeline !== timeline) return undefined;
+  const historyEnd = await readHistoryEnd(cluster, summary, [], undefined);
+  if (retractedBy !== undefined || historyEnd?.timeline !== timeline) return undefined;
 
   const tail = buildHistoryTail(segments.at(-1) ?? summary, segments.slice(-COMPARED_REVISIONS));
-  const revisions = new Set(Array.from({ length: COMPARED_REVISIONS }, (_, index) => tail.revision - index));
+  const revisionsToCompare = new Set(
+    Array.from({ length: COMPARED_REVISIONS }, (_, index) => tail.revision - index),
+  );
   const tailOverlapsSnapshot =
     summary.encoding === 'rows' && tail.revision - COMPARED_REVISIONS < summary.revision;
   const snapshotCheckpoints = tailOverlapsSnapshot
-    ? await ignoreObjectError(readCheckpoints(cluster, map, summary.compactRevision, revisions))
+    ? await ignoreObjectError(readCheckpoints(cluster, map, summary.compactRevision, revisionsToCompare))
     : undefined;
   const { lastRow } = tail;
   return {
@@ -80,9 +82,9 @@ export async function findResumePoint(
     matchesHash:
       lastRow &&
       (({ key, value }) =>
-        hashOfRow(cluster.ring.idKey(cluster.id, lastRow.epoch), Buffer.concat([key, value])) ===
+        hashOfRow(cluster.ring.rowHashKey(cluster.id, lastRow.epoch), Buffer.concat([key, value])) ===
         lastRow.hash),
-    beyond: end.revision > tail.revision ? end : undefined,
+    beyond: historyEnd.revision > tail.revision ? historyEnd : undefined,
   };
 }
 

@@ -15,11 +15,11 @@ const MAX_OBSERVATIONS = 100;
  */
 export class StoredTimes {
   readonly #report: ((until: StoredUntil) => void) | undefined;
-  #stored: number | undefined;
+  #storedRevision: number | undefined;
   /** Observations of the cluster's revision that are not stored yet, oldest first. */
   #observed: StoredUntil[] = [];
   /** Counts the calls of `restartAt`, so that the result of an earlier call can be ignored. */
-  #beginning = 0;
+  #restartCount = 0;
 
   constructor(report: ((until: StoredUntil) => void) | undefined) {
     this.#report = report;
@@ -27,16 +27,16 @@ export class StoredTimes {
 
   /** Starts again at a revision, which counts as stored once its base snapshot is. */
   restartAt(revision: number, hasBase: Promise<boolean>): void {
-    const generation = ++this.#beginning;
-    this.#stored = undefined;
+    const generation = ++this.#restartCount;
+    this.#storedRevision = undefined;
     this.#observed = [];
     void hasBase.then((baseExists) => {
-      if (baseExists && generation === this.#beginning) this.recordStoredRevision(revision);
+      if (baseExists && generation === this.#restartCount) this.recordStoredRevision(revision);
     });
   }
 
   recordStoredRevision(revision: number): void {
-    this.#stored = Math.max(this.#stored ?? 0, revision);
+    this.#storedRevision = Math.max(this.#storedRevision ?? 0, revision);
     this.#reportStoredUntil();
   }
 
@@ -49,7 +49,7 @@ export class StoredTimes {
   }
 
   #reportStoredUntil(): void {
-    const revision = this.#stored;
+    const revision = this.#storedRevision;
     if (revision === undefined) return;
     const lastStoredObservation = this.#observed.findLast((observation) => observation.revision <= revision);
     if (lastStoredObservation === undefined) return;

@@ -122,11 +122,11 @@ export async function verifyChangeLog(
     ({ revision }) => revision <= upTo,
   );
   const lastRevision = hashes.at(-1)?.revision;
-  const state =
+  const replayedSnapshot =
     lastRevision === undefined ? undefined : await replayIfPossible(snapshot, lastRevision, segments, signal);
-  if (state === undefined) return { status: 'unverified', verifiedUpTo: undefined };
+  if (replayedSnapshot === undefined) return { status: 'unverified', verifiedUpTo: undefined };
   return recomputeAndCompareHashes(
-    state,
+    replayedSnapshot,
     snapshot.summary,
     hashes.filter(({ revision }) => !onlyNewest || revision === lastRevision),
     signal,
@@ -174,27 +174,27 @@ async function recomputeAndCompareHashes(
   visit?: KeyRowVisitor,
 ): Promise<Verification> {
   let verifiedUpTo = base.proof === 'proven' ? base.revision : undefined;
-  const readKeys = (take: KeyRowVisitor): Promise<void> =>
+  const visitKeyRows = (take: KeyRowVisitor): Promise<void> =>
     forEachKeyRow(state, createTableLoader(state.cluster, state.map.tables), take, signal);
   if (hashes.length === 0) {
-    if (visit !== undefined) await readKeys(visit);
+    if (visit !== undefined) await visitKeyRows(visit);
     return { status: 'unverified', verifiedUpTo };
   }
-  const log = new RowLog({ openSpill: () => openAnonymousTempFile(tmpdir()) });
+  const rowLog = new RowLog({ openSpillFile: () => openAnonymousTempFile(tmpdir()) });
   try {
-    await readKeys(createHashKVRowCollector(log, visit));
-    const rows = new RowRuns(log);
-    if (log.count > 0) rows.add(0, log.count);
-    for (const [revision, answers] of Map.groupBy(hashes, (each) => each.revision)) {
+    await visitKeyRows(createHashKVRowCollector(rowLog, visit));
+    const rows = new RowRuns(rowLog);
+    if (rowLog.count > 0) rows.add(0, rowLog.count);
+    for (const [revision, recordedHashes] of Map.groupBy(hashes, (each) => each.revision)) {
       const computedHashes = await runWithYields(
         hashKVInSteps(
           rows,
           revision,
-          answers.map((each) => each.compactRevision),
+          recordedHashes.map((each) => each.compactRevision),
         ),
         signal,
       );
-      const differingMembers = answers
+      const differingMembers = recordedHashes
         .filter(({ hash }, index) => hash !== computedHashes[index])
         .flatMap(({ members }) => members);
       if (differingMembers.length > 0) {
@@ -205,17 +205,17 @@ async function recomputeAndCompareHashes(
     }
     return { status: 'verified', verifiedUpTo };
   } finally {
-    log.close();
+    rowLog.close();
   }
 }
 
 /** Collects what HashKV needs: each row's checksum from the tables, and its key from the chunk's index. */
-function createHashKVRowCollector(log: RowLog, visit: KeyRowVisitor | undefined): KeyRowVisitor {
+function createHashKVRowCollector(rowLog: RowLog, visit: KeyRowVisitor | undefined): KeyRowVisitor {
   const hasher = createKeyHasher();
   return (rows, row, chunk, columns, entry) => {
     const key = rows.userKey(row) ?? NO_KEY;
     hasher.hash(key, 0, key.length);
-    const { batch, index } = log.append();
+    const { batch, index } = rowLog.append();
     const u32Offset = index * ROW_U32;
     batch.f64[index * ROW_F64 + MAIN] = columns.main[entry]!;
     batch.u32[u32Offset + SUB] = columns.sub[entry]!;

@@ -36,18 +36,18 @@ export class ContactMonitor {
     if (lostAt === undefined) return undefined;
     this.#lostAt = undefined;
     this.#lastAnswer = performance.now();
-    return Math.floor(this.#clock.now() - (performance.now() - lostAt));
+    return Math.floor(this.#clock.getLaterOfHostAndStoreMs() - (performance.now() - lostAt));
   }
 
   /** Records that a new watch begins. An earlier loss of contact is cleared, because the watcher treats the backlog as late. */
-  recordInterruption(): void {
+  recordWatchStart(): void {
     this.#interruptions++;
     this.#lostAt = undefined;
     this.#lastAnswer = this.#lastTick = performance.now();
   }
 
   /** Returns a function that tells whether the watch has continued without a pause or a reconnection since this call. */
-  watchInterruptions(): () => boolean {
+  createUninterruptedCheck(): () => boolean {
     const initialInterruptions = this.#interruptions;
     return () => {
       this.#detectContactLoss();

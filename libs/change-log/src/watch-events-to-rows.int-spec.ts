@@ -35,7 +35,7 @@ for (const version of ETCD_VERSIONS) {
 
     beforeAll(async () => {
       cluster = await EtcdCluster.start({ version, flags: ['--election-timeout=1000'] });
-      writer = await cluster.client();
+      writer = await cluster.createClient();
       client = await connectEtcd({ endpoints: cluster.endpoints });
     });
 

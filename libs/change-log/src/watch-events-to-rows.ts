@@ -58,7 +58,7 @@ export async function* convertWatchEventsToRows(
       nextRevision = revision + 1n;
     }
     const rows = events.map(({ keyValue, isDelete }, sub) => {
-      const revisionBeforeMissedChange = versions.recordChange(keyValue, mainRevision);
+      const revisionBeforeMissedChange = versions.recordChangeAndDetectGap(keyValue, mainRevision);
       // If no revision lies between the two changes, the earlier one must be from another timeline, so the
       // gap includes it.
       if (revisionBeforeMissedChange !== undefined && revisionBeforeMissedChange <= afterRevision)

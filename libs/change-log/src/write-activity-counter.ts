@@ -65,8 +65,9 @@ export class ActivityCounter {
     entry.firstUpdate ??= change.revision;
     if (kind !== 'namespaces' || namespace === undefined) return;
     if (!TERMINATING.some((marker) => update.includes(marker))) return;
-    const names = (entry.terminating ??= []);
-    if (!names.includes(namespace) && names.length < MAX_NAMESPACES_PER_ENTRY) names.push(namespace);
+    const terminatingNamespaces = (entry.terminating ??= []);
+    if (!terminatingNamespaces.includes(namespace) && terminatingNamespaces.length < MAX_NAMESPACES_PER_ENTRY)
+      terminatingNamespaces.push(namespace);
   }
 
   /** @param isLeased whether the key was attached to a lease, which deletes it when it expires */
@@ -76,10 +77,11 @@ export class ActivityCounter {
     entry.deleted++;
     entry.firstDeletion ??= change.revision;
     if (namespace === undefined || entry.kind !== kind || isRoutinelyDeletedKind(kind)) return;
-    const counts = (entry.namespaces ??= []);
-    const count = counts.find(([name]) => name === namespace);
-    if (count !== undefined) count[1]++;
-    else if (counts.length < MAX_NAMESPACES_PER_ENTRY) counts.push([namespace, 1]);
+    const deletionsByNamespace = (entry.namespaces ??= []);
+    const namespaceAndCount = deletionsByNamespace.find(([name]) => name === namespace);
+    if (namespaceAndCount !== undefined) namespaceAndCount[1]++;
+    else if (deletionsByNamespace.length < MAX_NAMESPACES_PER_ENTRY)
+      deletionsByNamespace.push([namespace, 1]);
   }
 
   get entries(): SegmentActivity[] {

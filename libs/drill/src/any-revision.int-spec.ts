@@ -62,9 +62,9 @@ for (const version of testedEtcdVersions()) {
         [etcd, test] = await Promise.all([EtcdCluster.start({ version, members: 3 }), makeTestStore()]);
         const { ring, cluster } = test;
         const connection = { endpoints: etcd.endpoints };
-        const writing = ((await etcd.leader())! + 1) % 3;
-        const writer = await etcd.client(writing);
-        const writes = new RandomWrites(writer, { chance: createSeededRandom(30), transactions: 0.3 });
+        const writing = ((await etcd.waitForLeaderIndex())! + 1) % 3;
+        const writer = await etcd.createClient(writing);
+        const writes = new RandomWrites(writer, { random: createSeededRandom(30), transactionShare: 0.3 });
         await writes.write(60);
         const { id } = await backupCluster({ store: cluster.store, ring, cluster: 'prod', connection });
         snapshot = await openSnapshot(cluster.store, ring, id);
@@ -73,8 +73,8 @@ for (const version of testedEtcdVersions()) {
           connection,
           everyMs: EVERY_MS,
           signal: ending.signal,
-          inStore: (work) => work(cluster),
-          backUp: () => Promise.reject(new Error('the follower has missed something')),
+          withStoredCluster: (work) => work(cluster),
+          takeFullSnapshot: () => Promise.reject(new Error('the follower has missed something')),
         });
         const write = async (times: number): Promise<number> => {
           let state: State | undefined;
@@ -132,13 +132,13 @@ for (const version of testedEtcdVersions()) {
           const { revision, compactRevision } = state;
           const { file } = await restored(revision);
           const rows = (await disableAuthAndReadRows(file, test.folder))!;
-          const [hash] = await rows.hashes(revision, [compactRevision]);
+          const [hash] = await rows.computeHashKVs(revision, [compactRevision]);
           rows.close();
           const view = await viewFile(file);
           const entries: KeyEntry[] = [];
           for await (const block of view.entries()) entries.push(...block);
           const keys = entries.map(({ latin1 }) => [latin1, '']);
-          await view.read(entries, (at, value) => void (keys[at]![1] = Buffer.from(value).toString()));
+          await view.readValues(entries, (at, value) => void (keys[at]![1] = Buffer.from(value).toString()));
           await view.close();
           expect({ revision, compactRevision, hash, keys }).toEqual(state);
           await rm(file);
@@ -152,7 +152,7 @@ for (const version of testedEtcdVersions()) {
           const { compactRevision, hash } = state;
           const view = await viewFile(file);
           for (const [key] of state.keys) {
-            const versions = await view.versions(Buffer.from(key));
+            const versions = await view.listKeyVersions(Buffer.from(key));
             expect(versions.filter(({ modRevision }) => modRevision <= compactRevision).length).toBeLessThan(
               2,
             );

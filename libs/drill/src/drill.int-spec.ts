@@ -60,7 +60,7 @@ for (const version of testedEtcdVersions()) {
       test = await makeTestStore();
       const cluster = await EtcdCluster.start({ version, auth: true });
       try {
-        const client = await cluster.client();
+        const client = await cluster.createClient();
         for (let i = 0; i < 30; i++) await client.put(`/k/${i % 20}`, `value ${i}`);
         await client.delete('/k/7');
         await client.put('/leased', 'soon gone', await client.grantLease(1));

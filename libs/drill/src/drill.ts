@@ -29,7 +29,7 @@ import {
   findLaterCompactRevision,
   buildEtcdutlRestoreArguments,
   resolveRestoreOptions,
-  restoreWarnings,
+  listRestoreWarnings,
   restoreToFile,
   runTool,
   readAlarmsAndAuthState,
@@ -109,11 +109,11 @@ export async function drillSnapshot(
   id: string,
   options: DrillOptions,
 ): Promise<DrillResult> {
-  const { record = true, now = () => new Date(), signal } = options;
+  const { record: shouldSaveReport = true, now = () => new Date(), signal } = options;
   // Fail early if the key cannot decrypt data.
   cluster.ring.dataPrivateKey(cluster.ring.epoch);
   const { markers } = await listClusterObjects(cluster, signal);
-  const lastReports = await readNewestReports(
+  const lastPassedReports = await readNewestReports(
     cluster,
     markers.report,
     ['drill'],
@@ -135,29 +135,32 @@ export async function drillSnapshot(
     if (!isDrillFailure(reason)) throw reason;
     failure = reason;
   }
-  const previousDrill =
-    lastReports.drill !== undefined && isDrillReport(lastReports.drill) ? lastReports.drill : undefined;
-  const keyCountBaseline = warnIfMostKeysVanished(partialResult, previousDrill, warn);
-  const { restore, 'data-dir': dataDir, start } = partialResult.stages;
+  const lastPassedDrill =
+    lastPassedReports.drill !== undefined && isDrillReport(lastPassedReports.drill)
+      ? lastPassedReports.drill
+      : undefined;
+  const keyCountBaseline = warnIfMostKeysVanished(partialResult, lastPassedDrill, warn);
+  const { restore: restoreMs, 'data-dir': dataDirMs, start: etcdStartMs } = partialResult.stages;
   const result = {
     snapshot: id,
     passed: failure === undefined,
     confirmedBy: failure === undefined ? partialResult.confirmedBy : undefined,
     revision: partialResult.answer?.revision,
     keys: partialResult.answer?.keys,
-    recoveryMs: start === undefined ? undefined : restore! + dataDir! + start,
+    recoveryMs: etcdStartMs === undefined ? undefined : restoreMs! + dataDirMs! + etcdStartMs,
     stages: partialResult.stages,
     etcd: options.tools.etcd.version,
     warnings,
   };
-  const output = failure?.context['output'];
+  const probeOutput = failure?.context['output'];
   const report: DrillReport & { tool: string } = {
     type: 'drill',
     ...result,
     ...(keyCountBaseline && { before: keyCountBaseline }),
     ...(partialResult.changeLog && { changeLog: [{ snapshot: id, ...partialResult.changeLog }] }),
     ...(failure && { code: failure.code, message: failure.message }),
-    ...(typeof output === 'string' && output !== '' && { output: encryptProbeOutput(cluster, output) }),
+    ...(typeof probeOutput === 'string' &&
+      probeOutput !== '' && { output: encryptProbeOutput(cluster, probeOutput) }),
     tool: `etcd-kloset ${version}`,
   };
   const { proof, proofReason } = partialResult.summary ?? {};
@@ -166,7 +169,7 @@ export async function drillSnapshot(
     failure,
     proof,
     proofReason,
-    report: record ? await saveReport(cluster, report, now(), warn) : undefined,
+    report: shouldSaveReport ? await saveReport(cluster, report, now(), warn) : undefined,
   };
 }
 
@@ -238,18 +241,18 @@ async function runStages(
       await rm(file);
     });
     const databasePath = path.join(dataDir, 'member', 'snap', 'db');
-    rows = await readRestoredRows(databasePath, workspace, snapshot, signal);
+    rows = await disableAuthAndReadRestoredRows(databasePath, workspace, snapshot, signal);
     options.note?.(`starting etcd ${tools.etcd.version} on the restored data`);
     const { path: program } = tools.etcd;
     const runningEtcd = await runTimedStage('start', () =>
-      startTemporaryEtcd({ program, dataDir, name, databaseBytes: bytes, place: workspace, signal }),
+      startTemporaryEtcd({ program, dataDir, name, databaseBytes: bytes, workspace, signal }),
     );
     etcd = runningEtcd;
     await runTimedStage('compare', async () => {
       try {
-        partialResult.answer = await queryEtcdAtRevision(runningEtcd, getComparableRevision(summary), id);
+        partialResult.answer = await readEtcdHashAndKeyCount(runningEtcd, getComparableRevision(summary), id);
       } catch (error) {
-        throw await runningEtcd.whyFailed(error);
+        throw await runningEtcd.explainRequestFailure(error);
       }
       partialResult.confirmedBy = await verifyRestoredData(summary, partialResult.answer, rows);
     });
@@ -330,7 +333,7 @@ function estimateDatabaseBytes(snapshot: OpenedSnapshot): number {
 /**
  * Reads the restored rows. An opaque snapshot may be unreadable here, and then only etcd's verdict counts.
  */
-async function readRestoredRows(
+async function disableAuthAndReadRestoredRows(
   file: string,
   { folder }: DrillWorkspace,
   { summary }: OpenedSnapshot,
@@ -345,7 +348,7 @@ async function readRestoredRows(
 }
 
 /** @param requestedRevision the revision to query; expiring leases may have advanced etcd beyond it since it started */
-async function queryEtcdAtRevision(
+async function readEtcdHashAndKeyCount(
   { reader }: ThrowawayEtcd,
   requestedRevision: number | undefined,
   id: string,
@@ -371,9 +374,9 @@ async function queryEtcdAtRevision(
 /** Repeats the warnings that a real restore of this snapshot would print. */
 async function emitRestoreWarnings(snapshot: OpenedSnapshot, warn: Observer['warn']): Promise<void> {
   const { alarms } = await readAlarmsAndAuthState(snapshot);
-  for (const sentence of restoreWarnings(snapshot, { alarms, authEnabled: false })) warn?.(sentence);
-  const ambiguity = await findAmbiguousLatestWarning(snapshot);
-  if (ambiguity !== undefined) warn?.(ambiguity);
+  for (const sentence of listRestoreWarnings(snapshot, { alarms, authEnabled: false })) warn?.(sentence);
+  const ambiguousLatestWarning = await findAmbiguousLatestWarning(snapshot);
+  if (ambiguousLatestWarning !== undefined) warn?.(ambiguousLatestWarning);
 }
 
 function buildProbeEnvironment(

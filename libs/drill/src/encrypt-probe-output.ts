@@ -22,5 +22,5 @@ export function decryptProbeOutput({ ring, id: cluster }: Cluster, encrypted: st
     { store: ring.store, cluster },
     'the output of a drill',
   );
-  return Buffer.from(chunk.values()).toString();
+  return Buffer.from(chunk.decryptValues()).toString();
 }

@@ -31,13 +31,13 @@ export async function findDrillTools(
   givenPaths: { readonly etcd?: string | undefined; readonly etcdutl?: string | undefined } = {},
   signal?: AbortSignal,
 ): Promise<DrillTools> {
-  const etcd = await findEtcd(givenPaths.etcd, signal);
-  const restore = await findRestoreTool(givenPaths.etcdutl, signal);
-  if (compareMinors(parseMinorVersion(etcd.version)!, parseMinorVersion(restore.version)!) === 0)
-    return { restore, etcd };
+  const etcd = await findEtcdBinary(givenPaths.etcd, signal);
+  const restoreTool = await findRestoreTool(givenPaths.etcdutl, signal);
+  if (compareMinors(parseMinorVersion(etcd.version)!, parseMinorVersion(restoreTool.version)!) === 0)
+    return { restore: restoreTool, etcd };
   throw new SnapshotOperationError(
     'drill.unfit-etcd',
-    `etcd ${etcd.version} (${etcd.path}) and ${restore.program} ${restore.version} (${restore.path}) are from different releases`,
+    `etcd ${etcd.version} (${etcd.path}) and ${restoreTool.program} ${restoreTool.version} (${restoreTool.path}) are from different releases`,
     { advice: 'Specify programs from the same release with --etcd and --etcdutl.' },
   );
 }
@@ -59,7 +59,7 @@ export function requireCompatibleEtcd(
   );
 }
 
-async function findEtcd(
+async function findEtcdBinary(
   givenPath: string | undefined,
   signal: AbortSignal | undefined,
 ): Promise<DrillTools['etcd']> {

@@ -40,8 +40,8 @@ export async function runProbe(
     env: { ...withoutEtcdVariables(process.env), ...variables },
   });
   const negatedProcessGroupId = child.pid === undefined ? undefined : -child.pid;
-  if (negatedProcessGroupId !== undefined) workspace.watch(negatedProcessGroupId);
-  const signalGroup = (signalName: NodeJS.Signals): void => {
+  if (negatedProcessGroupId !== undefined) workspace.registerProcessToKill(negatedProcessGroupId);
+  const signalProcessGroup = (signalName: NodeJS.Signals): void => {
     try {
       if (negatedProcessGroupId !== undefined) process.kill(negatedProcessGroupId, signalName);
     } catch {
@@ -57,8 +57,8 @@ export async function runProbe(
   const stopController = new AbortController();
   const stopProbe = (): void => {
     stopController.abort();
-    signalGroup('SIGTERM');
-    setTimeout(() => signalGroup('SIGKILL'), GRACE_MS).unref();
+    signalProcessGroup('SIGTERM');
+    setTimeout(() => signalProcessGroup('SIGKILL'), GRACE_MS).unref();
   };
   const timer = setTimeout(stopProbe, timeoutMs);
   signal?.addEventListener('abort', stopProbe, { once: true });
@@ -73,9 +73,9 @@ export async function runProbe(
   clearTimeout(timer);
   signal?.removeEventListener('abort', stopProbe);
   // Kill any processes that the probe left running.
-  signalGroup('SIGKILL');
+  signalProcessGroup('SIGKILL');
   await Promise.race([closePromise, sleep(GRACE_MS, undefined, { ref: false })]);
-  if (negatedProcessGroupId !== undefined) workspace.forget(negatedProcessGroupId);
+  if (negatedProcessGroupId !== undefined) workspace.unregisterProcess(negatedProcessGroupId);
   signal?.throwIfAborted();
   const hasTimedOut = stopController.signal.aborted;
   if (failure === undefined && !hasTimedOut) return;

@@ -15,7 +15,7 @@ export interface ThrowawayEtcd {
   readonly endpoint: string;
   readonly reader: EtcdReader;
   /** Explains a failed request: returns etcd's last error if it has exited, or else the given error. */
-  whyFailed(error: unknown): Promise<unknown>;
+  explainRequestFailure(error: unknown): Promise<unknown>;
   /** May be called twice. */
   stop(): Promise<void>;
 }
@@ -26,7 +26,7 @@ interface ThrowawayOptions {
   /** The member name in the data directory. */
   readonly name: string;
   readonly databaseBytes: number;
-  readonly place: DrillWorkspace;
+  readonly workspace: DrillWorkspace;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -58,9 +58,9 @@ export async function startTemporaryEtcd(options: ThrowawayOptions): Promise<Thr
       return {
         reader,
         endpoint: etcdProcess.endpoint,
-        async whyFailed(error) {
+        async explainRequestFailure(error) {
           if (!(error instanceof EtcdError)) return error;
-          await Promise.race([sleep(END_MS), etcdProcess.ended]);
+          await Promise.race([sleep(END_MS), etcdProcess.exitPromise]);
           return buildErrorIfEtcdExited(etcdProcess, options) ?? error;
         },
         stop: () => stopEtcd(etcdProcess, reader),
@@ -76,14 +76,14 @@ export async function startTemporaryEtcd(options: ThrowawayOptions): Promise<Thr
 interface Running {
   readonly child: ChildProcess;
   readonly endpoint: string;
-  readonly ended: Promise<unknown>;
+  readonly exitPromise: Promise<unknown>;
   /** How the process ended, or undefined while it runs. */
-  readonly end: () => string | undefined;
+  readonly getExitReason: () => string | undefined;
   readonly readStderr: () => string;
 }
 
 function spawnEtcd(
-  { program, dataDir, name, databaseBytes, place }: ThrowawayOptions,
+  { program, dataDir, name, databaseBytes, workspace }: ThrowawayOptions,
   port: number,
 ): Running {
   const endpoint = `http://127.0.0.1:${port}`;
@@ -105,16 +105,16 @@ function spawnEtcd(
     },
   );
   let stderrText = '';
-  let end: string | undefined;
+  let exitReason: string | undefined;
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     stderrText = (stderrText + text).slice(-20_000);
   });
   const { pid } = child;
-  if (pid !== undefined) place.watch(pid);
+  if (pid !== undefined) workspace.registerProcessToKill(pid);
   const exitPromise = new Promise<void>((resolve) => {
     const recordExit = (how: string): void => {
-      end ??= how;
-      if (pid !== undefined) place.forget(pid);
+      exitReason ??= how;
+      if (pid !== undefined) workspace.unregisterProcess(pid);
       resolve();
     };
     child.once('error', ({ message }) => recordExit(`cannot be run (${message})`));
@@ -122,14 +122,14 @@ function spawnEtcd(
       recordExit(code === null ? `was ended by ${signal}` : `ended with exit code ${code}`),
     );
   });
-  return { child, endpoint, ended: exitPromise, end: () => end, readStderr: () => stderrText };
+  return { child, endpoint, exitPromise, getExitReason: () => exitReason, readStderr: () => stderrText };
 }
 
 function buildErrorIfEtcdExited(
-  { end, readStderr }: Running,
+  { getExitReason, readStderr }: Running,
   { program }: ThrowawayOptions,
 ): SnapshotOperationError | undefined {
-  const exitReason = end();
+  const exitReason = getExitReason();
   return exitReason === undefined
     ? undefined
     : etcdFailedError(`${program} ${exitReason} on the restored data`, extractLastError(readStderr()));
@@ -142,12 +142,12 @@ async function waitUntilServing(running: Running, options: ThrowawayOptions): Pr
     throw etcdFailedError(`${program} does not serve the restored data`, lastError.message);
   };
   const attemptConnection = async (): Promise<EtcdReader | undefined> => {
-    const end = buildErrorIfEtcdExited(running, options);
-    if (end !== undefined) throw end;
-    const connection = await tryConnect(running.endpoint, name, signal);
-    if (!(connection instanceof EtcdError)) return connection;
-    lastError = connection;
-    return AUTH_ERROR_CODES.has(connection.code) ? throwStartError() : undefined;
+    const exitError = buildErrorIfEtcdExited(running, options);
+    if (exitError !== undefined) throw exitError;
+    const readerOrError = await tryConnectAndVerifyMember(running.endpoint, name, signal);
+    if (!(readerOrError instanceof EtcdError)) return readerOrError;
+    lastError = readerOrError;
+    return AUTH_ERROR_CODES.has(readerOrError.code) ? throwStartError() : undefined;
   };
   return pollUntil(attemptConnection, {
     intervalMs: POLL_MS,
@@ -161,7 +161,7 @@ async function waitUntilServing(running: Running, options: ThrowawayOptions): Pr
 const AUTH_ERROR_CODES: ReadonlySet<string> = new Set(['etcd.auth', 'etcd.permission-denied']);
 
 /** Returns a reader if the etcd answers linearizable reads and has our member name, or else the error. */
-async function tryConnect(
+async function tryConnectAndVerifyMember(
   endpoint: string,
   name: string,
   signal: AbortSignal | undefined,
@@ -178,12 +178,12 @@ async function tryConnect(
   }
 }
 
-async function stopEtcd({ child, ended, end }: Running, reader?: EtcdReader): Promise<void> {
+async function stopEtcd({ child, exitPromise, getExitReason }: Running, reader?: EtcdReader): Promise<void> {
   reader?.close();
-  if (end() !== undefined) return;
+  if (getExitReason() !== undefined) return;
   child.kill('SIGTERM');
   const timer = setTimeout(() => child.kill('SIGKILL'), STOP_LIMIT_MS);
-  await ended;
+  await exitPromise;
   clearTimeout(timer);
 }
 

@@ -27,7 +27,7 @@ describe('the answers of a restored etcd', () => {
       ]),
     );
     rows = (await disableAuthAndReadRows(file, scratch.folder))!;
-    hash = (await rows.hashes(REVISION, [0]))[0]!;
+    hash = (await rows.computeHashKVs(REVISION, [0]))[0]!;
   });
   afterAll(() => {
     rows.close();

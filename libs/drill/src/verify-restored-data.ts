@@ -66,16 +66,19 @@ export async function verifyRestoredData(
 ): Promise<ConfirmedBy | undefined> {
   if (summary.encoding === 'opaque') return verifyOpaqueSnapshot(summary, etcd);
   if (rows === undefined) throw inconsistentSnapshotError(summary, 'its rows are not valid etcd rows');
-  const [hash] = await rows.hashes(etcd.revision, [etcd.compactRevision]);
+  const [hash] = await rows.computeHashKVs(etcd.revision, [etcd.compactRevision]);
   if (hash !== etcd.hash) {
     throw inconsistentSnapshotError(
       summary,
       `etcd gives the HashKV ${etcd.hash} for it, but its rows give ${hash}`,
     );
   }
-  const keys = await rows.keys(etcd.revision);
-  if (keys !== etcd.keys)
-    throw inconsistentSnapshotError(summary, `etcd finds ${etcd.keys} keys in it, but its rows have ${keys}`);
+  const keyCount = await rows.countKeys(etcd.revision);
+  if (keyCount !== etcd.keys)
+    throw inconsistentSnapshotError(
+      summary,
+      `etcd finds ${etcd.keys} keys in it, but its rows have ${keyCount}`,
+    );
   await requireRecordedHashesMatch(summary, rows);
   return summary.hashKV.some(({ equal }) => equal) ? 'members' : 'rows';
 }
@@ -97,7 +100,7 @@ function verifyOpaqueSnapshot(summary: Facts, etcd: EtcdAnswer): ConfirmedBy | u
 
 async function requireRecordedHashesMatch(summary: Facts, rows: RestoredRows): Promise<void> {
   for (const { member, memberId, revision, compactRevision, hash, equal } of summary.hashKV) {
-    const [computedHash] = await rows.hashes(revision, [compactRevision]);
+    const [computedHash] = await rows.computeHashKVs(revision, [compactRevision]);
     if ((computedHash === hash) === equal) continue;
     const verdict = equal ? 'the same data' : 'different data';
     throw inconsistentSnapshotError(
@@ -126,9 +129,9 @@ function inconsistentSnapshotError({ id }: Pick<Facts, 'id'>, problem: string): 
 /** The rows of a restored database, read from disk before etcd starts on it. */
 export interface RestoredRows {
   /** The HashKV that etcd must return, for each of the compaction revisions. */
-  hashes(revision: number, compactRevisions: readonly number[]): Promise<number[]>;
+  computeHashKVs(revision: number, compactRevisions: readonly number[]): Promise<number[]>;
   /** The number of keys that exist at a revision. */
-  keys(revision: number): Promise<number>;
+  countKeys(revision: number): Promise<number>;
   close(): void;
 }
 
@@ -184,22 +187,23 @@ async function readRows(
   folder: string,
   signal: AbortSignal | undefined,
 ): Promise<RestoredRows | undefined> {
-  const log = new RowLog({ openSpill: () => openAnonymousTempFile(folder) });
+  const rowLog = new RowLog({ openSpillFile: () => openAnonymousTempFile(folder) });
   const hasher = createKeyHasher();
   const yieldIfDue = createEventLoopYielder(signal);
   const keyBounds = { keyStart: 0, keyEnd: 0 };
   let keylessRowCount = 0;
   try {
     for (const { key, value } of bucket.rows()) {
-      const isRow = isRevisionKey(key, 0, key.length) && findUserKey(value, 0, value.length, keyBounds);
-      if (!isRow) {
-        log.close();
+      const isValidKeyRow =
+        isRevisionKey(key, 0, key.length) && findUserKey(value, 0, value.length, keyBounds);
+      if (!isValidKeyRow) {
+        rowLog.close();
         return undefined;
       }
       // A revision bump leaves a row without a key, which clients do not see.
       if (keyBounds.keyEnd === keyBounds.keyStart) keylessRowCount = 1;
       hasher.hash(value, keyBounds.keyStart, keyBounds.keyEnd);
-      const { batch, index } = log.append();
+      const { batch, index } = rowLog.append();
       const u32Offset = index * ROW_U32;
       batch.f64[index * ROW_F64 + MAIN] = readMainRevision(key, 0);
       batch.u32[u32Offset + SUB] = readSubRevision(key, 0);
@@ -208,20 +212,20 @@ async function readRows(
       batch.u32[u32Offset + FLAGS] = key.length === TOMBSTONE_KEY_SIZE ? FLAG_TOMBSTONE : 0;
       batch.u32[u32Offset + KEY_LOW] = hasher.low;
       batch.u32[u32Offset + KEY_HIGH] = hasher.high;
-      const pause = yieldIfDue();
-      if (pause !== undefined) await pause;
+      const eventLoopYield = yieldIfDue();
+      if (eventLoopYield !== undefined) await eventLoopYield;
     }
   } catch (error) {
-    log.close();
+    rowLog.close();
     throw error;
   }
-  const rows = new RowRuns(log);
-  if (log.count > 0) rows.add(0, log.count);
+  const rows = new RowRuns(rowLog);
+  if (rowLog.count > 0) rows.add(0, rowLog.count);
   return {
-    hashes: (revision, compactRevisions) =>
+    computeHashKVs: (revision, compactRevisions) =>
       runWithYields(hashKVInSteps(rows, revision, compactRevisions), signal),
-    keys: async (revision) =>
+    countKeys: async (revision) =>
       (await runWithYields(findNewestLiveRows(rows, revision), signal)).count - keylessRowCount,
-    close: () => log.close(),
+    close: () => rowLog.close(),
   };
 }

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { rm, statfs } from 'node:fs/promises';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
-import { createPlaintextFolder, removeLeftovers } from '@etcd-kloset/restore';
+import { createPlaintextFolder, removeAbandonedTemporaryFiles } from '@etcd-kloset/restore';
 
 const PREFIX = 'etcd-kloset-drill-';
 
@@ -13,9 +13,9 @@ const PREFIX = 'etcd-kloset-drill-';
 export interface DrillWorkspace {
   readonly folder: string;
   /** Registers a process, or a process group if negative, to be killed when this process ends. */
-  watch(pid: number): void;
+  registerProcessToKill(pid: number): void;
   /** Unregisters a process that has exited, because its id may soon be reused. */
-  forget(pid: number): void;
+  unregisterProcess(pid: number): void;
   remove(): Promise<void>;
 }
 
@@ -57,11 +57,11 @@ export async function createDrillWorkspace(
   const sendToCleanupProcess = (line: string): void => void cleanupProcess.stdin.write(`${line}\n`);
   return {
     folder,
-    watch(pid) {
+    registerProcessToKill(pid) {
       runningPids.add(pid);
       sendToCleanupProcess([...runningPids].join(' '));
     },
-    forget(pid) {
+    unregisterProcess(pid) {
       if (runningPids.delete(pid)) sendToCleanupProcess([...runningPids].join(' '));
     },
     async remove() {
@@ -83,7 +83,7 @@ async function prepareDrillFolder(
 ): Promise<string> {
   try {
     await requireFreeSpace(parent, neededBytes, maxBytes);
-    await removeLeftovers(parent, (name) => name.startsWith(PREFIX), { warn });
+    await removeAbandonedTemporaryFiles(parent, (name) => name.startsWith(PREFIX), { warn });
     return await createPlaintextFolder(parent, PREFIX);
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;

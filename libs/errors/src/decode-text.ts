@@ -48,5 +48,7 @@ const PASTE_MISTAKES: readonly (readonly [RegExp, string])[] = [
  * was rejected. The result does not reveal the letters of the secret.
  */
 export function findPasteMistakes(secret: string): string[] {
-  return PASTE_MISTAKES.filter(([pattern]) => pattern.test(secret)).map(([, sign]) => sign);
+  return PASTE_MISTAKES.filter(([pattern]) => pattern.test(secret)).map(
+    ([, mistakeDescription]) => mistakeDescription,
+  );
 }

@@ -29,7 +29,7 @@ const PLAIN_ASCII = /^[\n -~]*$/;
  * store, so they must not be able to move the cursor, change colours or reverse a line. A JSON document keeps
  * its parsed value.
  */
-export function printable(text: string): string {
+export function escapeForTerminal(text: string): string {
   if (PLAIN_ASCII.test(text)) return text;
   return text.replace(UNSAFE_CHARACTERS, (character) =>
     character === '\n' ? character : escapeCharacter(character),
@@ -37,6 +37,6 @@ export function printable(text: string): string {
 }
 
 function escapeCharacter(character: string): string {
-  const units = Array.from({ length: character.length }, (_, at) => character.charCodeAt(at));
-  return units.map((unit) => `\\u${unit.toString(16).padStart(4, '0')}`).join('');
+  const codeUnits = Array.from({ length: character.length }, (_, at) => character.charCodeAt(at));
+  return codeUnits.map((unit) => `\\u${unit.toString(16).padStart(4, '0')}`).join('');
 }

@@ -10,12 +10,12 @@ export {
   withoutLineEnding,
 } from './decode-text.ts';
 export { normalizePem } from './normalize-pem.ts';
-export { printable } from './escape-control-characters.ts';
+export { escapeForTerminal } from './escape-control-characters.ts';
 export { suggestClosestName } from './suggest-closest-name.ts';
 export type { CommandOptions } from './commands/command-options.ts';
-export { shellCommand } from './commands/shell-command.ts';
+export { formatShellCommand } from './commands/shell-command.ts';
 export { PROGRAM, suggestCommand } from './commands/suggest-command.ts';
-export { formatBytes, formatCount, formatTime, plural } from './format/numbers-and-times.ts';
+export { formatBytes, formatCount, formatTime, formatCountWithNoun } from './format/numbers-and-times.ts';
 export { formatFields, formatTable } from './format/table.ts';
 export { formatNameList } from './format/name-list.ts';
 export { UsageError } from './usage-error.ts';

@@ -14,49 +14,54 @@ const DEFAULTS = {
 } as const;
 
 /** Describes a member from its start command and the host's files. */
-export async function describeMember(
+export async function buildHostMember(
   files: HostFiles,
-  start: EtcdStart,
+  launchConfig: EtcdStart,
   apiServer: ApiServer | undefined,
 ): Promise<Pick<FoundHost, 'missing' | 'warnings'> & { readonly member: HostMember }> {
   const warnings: string[] = [];
   /** Returns a setting, unless it is empty or depends on a value that is only known at run time. */
   const readKnownSetting = (flag: string): string | undefined => {
-    const value = start.settings.get(flag);
+    const value = launchConfig.settings.get(flag);
     return value === undefined || value === '' || hasUnresolvedExpansion(value) ? undefined : value;
   };
   /** Like `readKnownSetting`, with a warning for a setting that a restore requires. */
-  const readRequiredSetting = (flag: string): string | undefined => {
-    const value = start.settings.get(flag);
+  const readSettingOrWarnIfUnresolved = (flag: string): string | undefined => {
+    const value = launchConfig.settings.get(flag);
     if (value !== undefined && hasUnresolvedExpansion(value)) {
       warnings.push(
-        `${start.configuredIn} sets --${flag} to ${value}, whose value is only known when etcd runs.`,
+        `${launchConfig.configuredIn} sets --${flag} to ${value}, whose value is only known when etcd runs.`,
       );
     }
     return readKnownSetting(flag);
   };
-  const isSet = (flag: string): boolean => start.settings.has(flag);
+  const isSet = (flag: string): boolean => launchConfig.settings.has(flag);
   const resolveSettingPath = (flag: string, value: string | undefined): string | undefined => {
     if (value === undefined) return undefined;
-    const hostPath = start.onHost(value);
+    const hostPath = launchConfig.toHostPath(value);
     try {
       if (hostPath !== undefined) return resolveHostPath(files, hostPath).onHost;
     } catch {
       // The path has a symbolic link loop.
     }
-    warnings.push(`${start.configuredIn} sets --${flag} to ${value}, which is not a path on the host.`);
+    warnings.push(
+      `${launchConfig.configuredIn} sets --${flag} to ${value}, which is not a path on the host.`,
+    );
     return undefined;
   };
 
   // If the configuration file could not be read, etcd's defaults cannot be assumed.
   const canAssumeDefaults = !isSet('config-file') || isSet('name') || isSet('data-dir');
   const name =
-    readRequiredSetting('name') ?? (isSet('name') || !canAssumeDefaults ? undefined : DEFAULTS.name);
-  const peers = readRequiredSetting('initial-advertise-peer-urls');
+    readSettingOrWarnIfUnresolved('name') ??
+    (isSet('name') || !canAssumeDefaults ? undefined : DEFAULTS.name);
+  const peerUrlsSetting = readSettingOrWarnIfUnresolved('initial-advertise-peer-urls');
   const peerUrls =
-    isSet('initial-advertise-peer-urls') || !canAssumeDefaults ? splitUrls(peers) : [DEFAULTS.peerUrl];
+    isSet('initial-advertise-peer-urls') || !canAssumeDefaults
+      ? splitUrls(peerUrlsSetting)
+      : [DEFAULTS.peerUrl];
   const defaultDataDir = isSet('data-dir') || name === undefined ? undefined : `${name}.etcd`;
-  const dataDir = resolveSettingPath('data-dir', readRequiredSetting('data-dir') ?? defaultDataDir);
+  const dataDir = resolveSettingPath('data-dir', readSettingOrWarnIfUnresolved('data-dir') ?? defaultDataDir);
   const listenClientUrls =
     readKnownSetting('listen-client-urls') ?? (isSet('listen-client-urls') ? undefined : DEFAULTS.clientUrl);
   const missingSettings: FoundHost['missing'][number][] = [];
@@ -67,30 +72,30 @@ export async function describeMember(
     missing: missingSettings,
     warnings,
     member: {
-      kind: start.kind,
-      configuredIn: start.configuredIn,
+      kind: launchConfig.kind,
+      configuredIn: launchConfig.configuredIn,
       name,
       peerUrls,
       token: readKnownSetting('initial-cluster-token'),
       clientUrls: listClientUrls(listenClientUrls, readKnownSetting('advertise-client-urls')),
       tls: await findFirstExistingTlsFiles(files, [
-        ...start.clientTls,
+        ...launchConfig.clientTls,
         ...(apiServer?.clientTls ?? []),
-        ...getServerCertificatePaths(start),
+        ...getServerCertificatePaths(launchConfig),
       ]),
       dataDir,
       walDir: resolveSettingPath('wal-dir', readKnownSetting('wal-dir')),
-      owner: (dataDir === undefined ? undefined : await readDataOwner(files, dataDir)) ?? start.runAs,
-      version: start.version,
-      manifests: start.manifests,
-      unit: start.unit,
+      owner: (dataDir === undefined ? undefined : await readDataOwner(files, dataDir)) ?? launchConfig.runAs,
+      version: launchConfig.version,
+      manifests: launchConfig.manifests,
+      unit: launchConfig.unit,
       apiServer:
         apiServer === undefined
           ? undefined
           : { etcdPrefix: apiServer.etcdPrefix, encryptionConfig: apiServer.encryptionConfig },
       etcdServers: apiServer?.etcdServers ?? [],
-      image: start.image,
-      peerFlags: listPeerFlags(start),
+      image: launchConfig.image,
+      peerFlags: listPeerFlags(launchConfig),
     },
   };
 }
@@ -98,19 +103,19 @@ export async function describeMember(
 const PEER_FLAG =
   /^(listen-peer-urls|peer-(auto-tls|client-cert-auth|(client-)?(cert|key)-file|trusted-ca-file))$/;
 
-function listPeerFlags({ settings, onHost }: EtcdStart): string[] {
+function listPeerFlags({ settings, toHostPath }: EtcdStart): string[] {
   return [...settings]
     .filter(([flag, value]) => PEER_FLAG.test(flag) && value !== '' && !hasUnresolvedExpansion(value))
-    .map(([flag, value]) => `--${flag}=${flag.endsWith('-file') ? (onHost(value) ?? value) : value}`);
+    .map(([flag, value]) => `--${flag}=${flag.endsWith('-file') ? (toHostPath(value) ?? value) : value}`);
 }
 
 /** Returns the member's server certificate. It is usually valid as a client certificate too. */
-function getServerCertificatePaths({ settings, onHost }: EtcdStart): HostTls[] {
+function getServerCertificatePaths({ settings, toHostPath }: EtcdStart): HostTls[] {
   const getSettingHostPath = (flag: string): string | undefined => {
     const value = settings.get(flag);
     return value === undefined || hasUnresolvedExpansion(value)
       ? undefined
-      : onHost(path.posix.normalize(value));
+      : toHostPath(path.posix.normalize(value));
   };
   return tlsFilesIfComplete(
     getSettingHostPath('trusted-ca-file'),

@@ -1,12 +1,12 @@
 import { type ApiServer, findApiServerPod } from './kube-apiserver-settings.ts';
-import { describeMember } from './describe-member.ts';
+import { buildHostMember } from './describe-member.ts';
 import { runAndCollectHostError, HostError } from './errors.ts';
 import { findEtcdPods, findMovedEtcdPods, listEtcdClientManifests } from './etcd-pods.ts';
 import { findEtcdServices } from './etcd-services.ts';
 import { type EtcdStart } from './etcd-settings.ts';
 import { type HostFiles, existsOnHost } from './host-files.ts';
 import { type FoundHost, type HostKind } from './host-member.ts';
-import { findEmbeddedEtcd, readServerSettings } from './k3s-and-rke2.ts';
+import { findEmbeddedEtcd, readK3sOrRke2Settings } from './k3s-and-rke2.ts';
 import { findStaticPodFolder, readManifest, readManifestFolder } from './static-pods.ts';
 import { UNIT_FOLDERS } from './systemd.ts';
 
@@ -25,29 +25,32 @@ export interface GivenHost {
  */
 export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = {}): Promise<FoundHost> {
   const {
-    used: usedStarts,
-    unused: unusedStarts,
+    used: usedLaunchConfigs,
+    unused: unusedLaunchConfigs,
     apiServer,
     kubeletFolder,
     problems,
     ...host
   } = await scanHost(files);
-  const searchedPaths = [...host.looked];
+  const searchedPaths = [...host.searchedPaths];
   const warnings: string[] = [];
-  const isWanted = ({ kind }: EtcdStart): boolean => givenHost.kind === undefined || givenHost.kind === kind;
+  const matchesRequestedKind = ({ kind }: EtcdStart): boolean =>
+    givenHost.kind === undefined || givenHost.kind === kind;
 
-  let etcdStarts = usedStarts.filter(isWanted);
-  if (etcdStarts.length === 0) {
-    etcdStarts = (await findMovedEtcdPods(files, kubeletFolder, searchedPaths)).filter(isWanted);
-    const movedManifest = etcdStarts[0]?.configuredIn;
+  let launchConfigs = usedLaunchConfigs.filter(matchesRequestedKind);
+  if (launchConfigs.length === 0) {
+    launchConfigs = (await findMovedEtcdPods(files, kubeletFolder, searchedPaths)).filter(
+      matchesRequestedKind,
+    );
+    const movedManifest = launchConfigs[0]?.configuredIn;
     if (movedManifest !== undefined) {
       warnings.push(`etcd's manifest is at ${movedManifest}, outside the kubelet's folder ${kubeletFolder}.`);
     }
   }
-  if (etcdStarts.length === 0) etcdStarts = unusedStarts.filter(isWanted);
+  if (launchConfigs.length === 0) launchConfigs = unusedLaunchConfigs.filter(matchesRequestedKind);
 
-  const start = selectSingleMember(etcdStarts, givenHost.member);
-  if (start === undefined) {
+  const launchConfig = selectSingleMember(launchConfigs, givenHost.member);
+  if (launchConfig === undefined) {
     // An unreadable file could be etcd's, so it would be wrong to report that there is no member.
     if (problems.length > 0) throw problems[0]!;
     const etcdServersText = apiServer?.etcdServers.join(', ') ?? '';
@@ -58,7 +61,7 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
   // The manifest of the API server may have been moved away together with etcd's.
   const findApiServerInMemberManifests = async (): Promise<ApiServer | undefined> => {
     const manifests = await Promise.all(
-      start.manifests.map((file) => runAndCollectHostError([], () => readManifest(files, file))),
+      launchConfig.manifests.map((file) => runAndCollectHostError([], () => readManifest(files, file))),
     );
     return findApiServerPod(
       files,
@@ -66,10 +69,10 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
       [],
     );
   };
-  const describedMember = await describeMember(
+  const describedMember = await buildHostMember(
     files,
-    start,
-    start.apiServer ?? apiServer ?? (await findApiServerInMemberManifests()),
+    launchConfig,
+    launchConfig.apiServer ?? apiServer ?? (await findApiServerInMemberManifests()),
   );
   return {
     ...describedMember,
@@ -92,7 +95,7 @@ interface HostScan {
   readonly apiServer: ApiServer | undefined;
   /** The kubelet's folder of static pod manifests. */
   readonly kubeletFolder: string;
-  readonly looked: readonly string[];
+  readonly searchedPaths: readonly string[];
   /** Errors of files that could not be read or parsed. */
   readonly problems: readonly HostError[];
 }
@@ -103,42 +106,42 @@ async function scanHost(files: HostFiles): Promise<HostScan> {
   const folder =
     (await runAndCollectHostError(problems, () => findStaticPodFolder(files))) ?? '/etc/kubernetes/manifests';
   const manifests = await readManifestFolder(files, folder, problems);
-  const activeEtcdStarts = [
+  const usedLaunchConfigs = [
     ...((await runAndCollectHostError(problems, () => findEtcdPods(files, manifests))) ?? []),
   ];
-  const unusedStarts: EtcdStart[] = [];
+  const unusedLaunchConfigs: EtcdStart[] = [];
   const searchedPaths = [folder];
 
   for (const kind of ['k3s', 'rke2'] as const) {
-    const start = await runAndCollectHostError(problems, async () => {
-      const settings = await readServerSettings(files, kind);
+    const launchConfig = await runAndCollectHostError(problems, async () => {
+      const settings = await readK3sOrRke2Settings(files, kind);
       searchedPaths.push(settings.folder);
       return findEmbeddedEtcd(files, kind, settings, problems);
     });
-    if (start !== undefined) activeEtcdStarts.push(start);
+    if (launchConfig !== undefined) usedLaunchConfigs.push(launchConfig);
   }
 
   const { services, apiServer } = await findEtcdServices(files, problems);
   searchedPaths.push(...UNIT_FOLDERS);
-  for (const { start, isEnabled } of services) {
-    const isUsed = isEnabled || (await hasMemberDataFolder(files, start));
-    (isUsed ? activeEtcdStarts : unusedStarts).push({
-      ...start,
+  for (const { start: launchConfig, isEnabled } of services) {
+    const isUsed = isEnabled || (await hasMemberDataFolder(files, launchConfig));
+    (isUsed ? usedLaunchConfigs : unusedLaunchConfigs).push({
+      ...launchConfig,
       manifests: listEtcdClientManifests(manifests),
     });
   }
   return {
-    used: activeEtcdStarts,
-    unused: unusedStarts,
+    used: usedLaunchConfigs,
+    unused: unusedLaunchConfigs,
     apiServer: (await findApiServerPod(files, manifests, problems)) ?? apiServer,
     kubeletFolder: folder,
-    looked: searchedPaths,
+    searchedPaths,
     problems,
   };
 }
 
-async function hasMemberDataFolder(files: HostFiles, { settings, onHost }: EtcdStart): Promise<boolean> {
-  const folder = onHost(settings.get('data-dir') ?? '');
+async function hasMemberDataFolder(files: HostFiles, { settings, toHostPath }: EtcdStart): Promise<boolean> {
+  const folder = toHostPath(settings.get('data-dir') ?? '');
   return folder !== undefined && (await existsOnHost(files, `${folder}/member`));
 }
 
@@ -147,26 +150,26 @@ async function hasMemberDataFolder(files: HostFiles, { settings, onHost }: EtcdS
  * data.
  */
 function selectSingleMember(
-  starts: readonly EtcdStart[],
+  launchConfigs: readonly EtcdStart[],
   requestedName: string | undefined,
 ): EtcdStart | undefined {
-  const matchingStarts =
+  const matchingLaunchConfigs =
     requestedName === undefined
-      ? starts
-      : starts.filter(({ configuredIn, unit }) =>
+      ? launchConfigs
+      : launchConfigs.filter(({ configuredIn, unit }) =>
           [configuredIn, unit, unit?.replace(/\.service$/, '')].includes(requestedName),
         );
-  if (matchingStarts.length === 0 && starts.length > 0) {
+  if (matchingLaunchConfigs.length === 0 && launchConfigs.length > 0) {
     throw new HostError(
       'host.no-such-member',
       `No etcd member on this host has the unit or manifest ${requestedName!}.`,
       {
-        advice: `This host has ${starts.map(formatUnitOrSourceFile).join(', ')}.`,
+        advice: `This host has ${launchConfigs.map(formatUnitOrSourceFile).join(', ')}.`,
       },
     );
   }
-  if (matchingStarts.length <= 1) return matchingStarts[0];
-  const names = matchingStarts.map(formatUnitOrSourceFile);
+  if (matchingLaunchConfigs.length <= 1) return matchingLaunchConfigs[0];
+  const names = matchingLaunchConfigs.map(formatUnitOrSourceFile);
   throw new HostError('host.several', `Several etcd members run on this host: ${names.join(', ')}.`, {
     advice: `Select one, for example with --member ${names[0]!}.`,
     context: { members: names.join(' ') },

@@ -25,14 +25,14 @@ export async function findEtcdPods(
   kind?: HostKind,
 ): Promise<EtcdStart[]> {
   const etcdClientManifests = listEtcdClientManifests(manifests);
-  const etcdStarts: EtcdStart[] = [];
+  const launchConfigs: EtcdStart[] = [];
   for (const { file, pods } of manifests) {
     for (const pod of pods) {
       for (const container of pod.containers) {
-        const start = await parseEtcdContainer(files, container);
-        if (start === undefined) continue;
-        etcdStarts.push({
-          ...start,
+        const launchConfig = await parseEtcdContainer(files, container);
+        if (launchConfig === undefined) continue;
+        launchConfigs.push({
+          ...launchConfig,
           kind: kind ?? detectHostKind(pod),
           configuredIn: file,
           manifests: [...etcdClientManifests.filter((each) => each !== file), file],
@@ -40,22 +40,22 @@ export async function findEtcdPods(
       }
     }
   }
-  return mergeManifestCopies(etcdStarts);
+  return mergeManifestCopies(launchConfigs);
 }
 
 /**
  * Merges manifests that start the same member, such as `etcd.yaml` and `etcd.yaml.bak`. The kubelet reads
  * both, so both must be moved to stop the member.
  */
-function mergeManifestCopies(starts: readonly EtcdStart[]): EtcdStart[] {
-  const members = Map.groupBy(starts, ({ settings, onHost, configuredIn }) => {
+function mergeManifestCopies(launchConfigs: readonly EtcdStart[]): EtcdStart[] {
+  const launchConfigsByDataDir = Map.groupBy(launchConfigs, ({ settings, toHostPath, configuredIn }) => {
     const folder = settings.get('data-dir');
-    return (folder === undefined ? undefined : onHost(folder)) ?? configuredIn;
+    return (folder === undefined ? undefined : toHostPath(folder)) ?? configuredIn;
   });
-  return [...members.values()].map(([first, ...copies]) => {
-    const files = copies.map(({ configuredIn }) => configuredIn);
+  return [...launchConfigsByDataDir.values()].map(([first, ...copies]) => {
+    const duplicateManifestFiles = copies.map(({ configuredIn }) => configuredIn);
     const otherManifests = first!.manifests.filter((file) => file !== first!.configuredIn);
-    return { ...first!, manifests: [...otherManifests, ...files, first!.configuredIn] };
+    return { ...first!, manifests: [...otherManifests, ...duplicateManifestFiles, first!.configuredIn] };
   });
 }
 
@@ -77,13 +77,13 @@ async function parseEtcdContainer(
   const command = findEtcdCommand(resolveCommandLine(container, 'etcd'), container.variables);
   if (command === undefined) return undefined;
   return {
-    settings: await readEffectiveSettings(files, command, container.onHost),
-    onHost: container.onHost,
+    settings: await readEffectiveSettings(files, command, container.toHostPath),
+    toHostPath: container.toHostPath,
     runAs: container.runAs,
     version: parseImageVersion(container.image),
     image: container.image,
     unit: undefined,
-    clientTls: [KUBEADM_CLIENT, ...getTlsPathsFromEtcdctlEnv(container.variables, container.onHost)],
+    clientTls: [KUBEADM_CLIENT, ...getTlsPathsFromEtcdctlEnv(container.variables, container.toHostPath)],
   };
 }
 
@@ -115,8 +115,8 @@ export async function findMovedEtcdPods(
       : [];
     for (const folder of [candidateFolder, ...childPaths]) {
       if (folder === kubeletFolder) continue;
-      const etcdStarts = await findEtcdPods(files, await readMovedManifests(files, folder));
-      if (etcdStarts.length > 0) return etcdStarts;
+      const launchConfigs = await findEtcdPods(files, await readMovedManifests(files, folder));
+      if (launchConfigs.length > 0) return launchConfigs;
     }
   }
   return [];

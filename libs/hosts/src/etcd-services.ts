@@ -29,8 +29,8 @@ export async function findEtcdServices(files: HostFiles, problems: HostError[]):
   for (const unit of units ?? []) {
     await runAndCollectHostError(problems, async () => {
       const service = await readService(files, unit);
-      const start = await parseEtcdService(files, unit, service);
-      if (start !== undefined) services.push({ start, isEnabled: unit.isEnabled });
+      const launchConfig = await parseEtcdService(files, unit, service);
+      if (launchConfig !== undefined) services.push({ start: launchConfig, isEnabled: unit.isEnabled });
       for (const words of service.commands) {
         const foundCommand = findCommand(/^kube-apiserver$/, words, service.variables);
         if (foundCommand !== undefined)
@@ -55,7 +55,7 @@ async function parseEtcdService(
     kind: 'systemd',
     configuredIn: unit.file,
     settings: await readEffectiveSettings(files, command, toHostPath),
-    onHost: toHostPath,
+    toHostPath,
     runAs: await lookUpUidAndGid(files, service.user, service.group),
     version: (await readInstalledVersion(files, command.program)) ?? readImageTagVersion(service),
     manifests: [],
@@ -80,17 +80,17 @@ async function findContainerizedEtcd(
         ? undefined
         : findEtcdCommand(startCommand, container.variables);
     if (command === undefined) continue;
-    const { onHost, runAs, image, variables } = container;
+    const { toHostPath, runAs, image, variables } = container;
     return {
       kind: 'systemd',
       configuredIn: unit.file,
-      settings: await readEffectiveSettings(files, command, onHost),
-      onHost,
+      settings: await readEffectiveSettings(files, command, toHostPath),
+      toHostPath,
       runAs,
       version: parseImageVersion(image),
       manifests: [],
       unit: unit.name,
-      clientTls: getTlsPathsFromEtcdctlEnv(variables, onHost),
+      clientTls: getTlsPathsFromEtcdctlEnv(variables, toHostPath),
     };
   }
   return undefined;

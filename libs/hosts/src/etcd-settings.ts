@@ -18,7 +18,7 @@ export interface EtcdStart {
    * Translates a path in etcd's settings to a host path. Returns undefined if it exists only in the
    * container.
    */
-  readonly onHost: (path: string) => string | undefined;
+  readonly toHostPath: (path: string) => string | undefined;
   /** The user that etcd runs as, if known. */
   readonly runAs: HostMember['owner'];
   readonly version: string | undefined;
@@ -38,12 +38,12 @@ export interface EtcdStart {
 export async function readEffectiveSettings(
   files: HostFiles,
   command: StartedCommand,
-  onHost: EtcdStart['onHost'],
+  toHostPath: EtcdStart['toHostPath'],
 ): Promise<EtcdSettings> {
   const settings = parseCommandSettings(command);
   const file = settings.get('config-file');
   if (file === undefined) return settings;
-  const hostPath = onHost(file);
+  const hostPath = toHostPath(file);
   const text = hostPath === undefined ? undefined : await readHostText(files, hostPath);
   if (hostPath === undefined || text === undefined) return new Map([['config-file', file]]);
   return new Map([...parseConfigFile(text, hostPath), ['config-file', hostPath]]);
@@ -91,10 +91,13 @@ export function parseConfigFile(text: string, file: string): EtcdSettings {
 /**
  * Returns the client certificate in the `ETCDCTL_*` variables, which some installers set beside etcd's own.
  */
-export function getTlsPathsFromEtcdctlEnv(variables: Variables, onHost: EtcdStart['onHost']): HostTls[] {
+export function getTlsPathsFromEtcdctlEnv(
+  variables: Variables,
+  toHostPath: EtcdStart['toHostPath'],
+): HostTls[] {
   const getVariableHostPath = (name: string): string | undefined => {
     const file = variables.get(name);
-    return file === undefined ? undefined : onHost(file);
+    return file === undefined ? undefined : toHostPath(file);
   };
   return tlsFilesIfComplete(
     getVariableHostPath('ETCDCTL_CACERT'),

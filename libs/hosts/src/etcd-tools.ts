@@ -120,7 +120,7 @@ async function findToolsInFolder(root: string, folder: string, from: EtcdTool['f
   const tools: EtcdTool[] = [];
   for (const program of PROGRAMS) {
     if (!names.includes(program)) continue;
-    const foundProgram = await inspectProgram({ root }, path.posix.join(folder, program), program);
+    const foundProgram = await readProgramPathAndVersion({ root }, path.posix.join(folder, program), program);
     if (foundProgram !== undefined) tools.push({ ...foundProgram, program, from });
   }
   return tools;
@@ -129,8 +129,8 @@ async function findToolsInFolder(root: string, folder: string, from: EtcdTool['f
 /** Synchronous, because thousands of calls through the thread pool would be much slower. */
 function listFolderSync(files: HostFiles, folder: string): string[] {
   try {
-    const { here } = resolveHostPath(files, folder);
-    return existsSync(here) ? readdirSync(here) : [];
+    const { here: localPath } = resolveHostPath(files, folder);
+    return existsSync(localPath) ? readdirSync(localPath) : [];
   } catch {
     return [];
   }
@@ -145,14 +145,14 @@ export async function readInstalledVersion(files: HostFiles, program: string): P
     ? [program]
     : FOLDERS.map((folder) => path.posix.join(folder, program));
   for (const candidatePath of candidatePaths) {
-    const foundProgram = await inspectProgram(files, candidatePath, 'etcd');
+    const foundProgram = await readProgramPathAndVersion(files, candidatePath, 'etcd');
     if (foundProgram !== undefined) return foundProgram.version;
   }
   return undefined;
 }
 
 /** Returns the path and version of a program, or undefined if it is missing or not safe to run. */
-async function inspectProgram(
+async function readProgramPathAndVersion(
   files: HostFiles,
   file: string,
   program: EtcdTool['program'],

@@ -30,7 +30,7 @@ const MAX_LINKS = 40;
 export function resolveHostPath({ root }: HostFiles, hostPath: string): HostPath {
   const remainingParts = splitPath(hostPath);
   let resolvedParts: string[] = [];
-  let links = 0;
+  let symlinkCount = 0;
   while (remainingParts.length > 0) {
     const part = remainingParts.shift()!;
     if (part === '..') {
@@ -42,7 +42,7 @@ export function resolveHostPath({ root }: HostFiles, hostPath: string): HostPath
       resolvedParts.push(part);
       continue;
     }
-    if (++links > MAX_LINKS) {
+    if (++symlinkCount > MAX_LINKS) {
       throw Object.assign(new Error(`too many symbolic links: ${hostPath}`), { code: 'ELOOP' });
     }
     if (target.startsWith('/')) resolvedParts = [];
@@ -80,12 +80,12 @@ const MAX_BYTES = 16 * 1024 * 1024;
  */
 export async function readHostText(files: HostFiles, hostPath: string): Promise<string | undefined> {
   try {
-    const { here } = resolveHostPath(files, hostPath);
-    const stats = await stat(here);
+    const { here: localPath } = resolveHostPath(files, hostPath);
+    const stats = await stat(localPath);
     // Reading a pipe or a device could block.
     if (!stats.isFile()) return undefined;
     if (stats.size > MAX_BYTES) throw tooLargeError(hostPath);
-    const bytes = await readFile(here);
+    const bytes = await readFile(localPath);
     // The decoder removes the byte-order mark.
     return new TextDecoder(detectEncoding(bytes)).decode(bytes).replace(/\r\n?/g, '\n');
   } catch (error) {

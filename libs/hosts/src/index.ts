@@ -16,6 +16,6 @@ export {
   describeProcessesStartedFrom,
   describeProcessesWithFilesOpen,
 } from './processes.ts';
-export { type Distribution, findSqliteProblem, SERVICES, readServerSettings } from './k3s-and-rke2.ts';
+export { type Distribution, findSqliteProblem, SERVICES, readK3sOrRke2Settings } from './k3s-and-rke2.ts';
 export { hasUnresolvedExpansion } from './shell-commands.ts';
 export { findStaticPodFolder, readManifestFolder } from './static-pods.ts';

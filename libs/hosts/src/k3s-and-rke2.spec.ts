@@ -1,6 +1,6 @@
 import { detectEtcdMember } from './detect-etcd-member.ts';
 import { type FoundHost } from './host-member.ts';
-import { readServerSettings } from './k3s-and-rke2.ts';
+import { readK3sOrRke2Settings } from './k3s-and-rke2.ts';
 import { createTestHost, type TestHostFile } from './spec-support/test-host.ts';
 
 async function found(files: Readonly<Record<string, TestHostFile>>): Promise<FoundHost> {
@@ -70,7 +70,7 @@ describe('detectEtcdMember on a K3s host', () => {
     const unit = `[Service]\nEnvironment=K3S_DATA_DIR=/variable K3S_CONFIG_FILE=/srv/k3s.yaml\nExecStart=/usr/local/bin/k3s server -c /unused.yaml\n`;
     const variables = { '/etc/systemd/system/k3s.service': unit, '/unused.yaml': 'data-dir: /unused\n' };
     using host = createTestHost(variables);
-    expect(await readServerSettings(host, 'k3s')).toMatchObject({
+    expect(await readK3sOrRke2Settings(host, 'k3s')).toMatchObject({
       folder: '/variable',
       config: '/srv/k3s.yaml',
     });
@@ -79,7 +79,7 @@ describe('detectEtcdMember on a K3s host', () => {
       '/srv/k3s.yaml': 'data-dir: /file/\nkube-apiserver-arg: audit-policy-file=/a\n',
       '/srv/k3s.yaml.d/1.yml': 'kube-apiserver-arg+: [tracing-config-file=/b, v=2]\n',
     });
-    expect(await readServerSettings(configured, 'k3s')).toMatchObject({
+    expect(await readK3sOrRke2Settings(configured, 'k3s')).toMatchObject({
       folder: '/file',
       apiServerReads: ['/a', '/b'],
     });
@@ -96,7 +96,7 @@ describe('detectEtcdMember on a K3s host', () => {
         'data-dir: /second',
       ].join('\n'),
     });
-    const { folder, apiServerReads } = await readServerSettings(host, 'k3s');
+    const { folder, apiServerReads } = await readK3sOrRke2Settings(host, 'k3s');
     expect([folder, apiServerReads.toSorted()]).toEqual(['/second', ['/a', '/b', '/c']]);
   });
 

@@ -37,7 +37,7 @@ interface ServerSettings {
  *
  * @param malformed if given, a configuration file that is not valid YAML is added to it and skipped
  */
-export async function readServerSettings(
+export async function readK3sOrRke2Settings(
   files: HostFiles,
   kind: Distribution,
   malformed?: HostError[],
@@ -124,7 +124,9 @@ export async function findEmbeddedEtcd(
     return undefined;
   }
   const manifests = await readManifestFolder(files, `${folder}/agent/pod-manifests`, problems);
-  const pod = (await runAndCollectHostError(problems, () => findEtcdPods(files, manifests, kind)))?.[0];
+  const podLaunchConfig = (
+    await runAndCollectHostError(problems, () => findEtcdPods(files, manifests, kind))
+  )?.[0];
   const settings = new Map(await readEmbeddedEtcdSettings(files, `${etcdDataDir}/config`));
   // The member name has a random suffix, and is stored in its own file.
   const name = (await readHostText(files, `${etcdDataDir}/name`))?.trim();
@@ -134,10 +136,10 @@ export async function findEmbeddedEtcd(
     kind,
     configuredIn: `${etcdDataDir}/config`,
     settings: new Map([['data-dir', etcdDataDir], ['config-file', `${etcdDataDir}/config`], ...settings]),
-    onHost: (file) => file,
-    runAs: pod?.runAs,
-    version: pod?.version,
-    manifests: pod?.manifests ?? [],
+    toHostPath: (file) => file,
+    runAs: podLaunchConfig?.runAs,
+    version: podLaunchConfig?.version,
+    manifests: podLaunchConfig?.manifests ?? [],
     unit: SERVICES[kind],
     clientTls: [
       {
@@ -161,7 +163,7 @@ export async function findSqliteProblem(
   files: HostFiles,
   kind: Distribution,
 ): Promise<HostError | undefined> {
-  const settings = await readServerSettings(files, kind);
+  const settings = await readK3sOrRke2Settings(files, kind);
   // An external datastore may be an etcd.
   return settings.datastore === undefined ? findNonEtcdDatastoreError(files, kind, settings) : undefined;
 }
@@ -186,12 +188,12 @@ async function readEmbeddedEtcdSettings(files: HostFiles, file: string): Promise
   const text = await readHostText(files, file);
   if (text === undefined) return new Map();
   const settings = parseConfigFile(text, file);
-  const peers = (settings.get('listen-peer-urls') ?? '')
+  const routablePeerUrls = (settings.get('listen-peer-urls') ?? '')
     .split(',')
     .filter((url) => url !== '' && !/\/\/(127\.|localhost|\[::1?\]|0\.0\.0\.0)/.test(url));
-  return peers.length === 0
+  return routablePeerUrls.length === 0
     ? settings
-    : new Map([['initial-advertise-peer-urls', peers.join(',')], ...settings]);
+    : new Map([['initial-advertise-peer-urls', routablePeerUrls.join(',')], ...settings]);
 }
 
 function noEtcdError(kind: Distribution, sqlitePath: string | undefined): HostError {

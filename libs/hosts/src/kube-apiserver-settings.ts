@@ -36,19 +36,19 @@ export async function findApiServerPod(
     if (foundCommand === undefined) continue;
     const options = [...parseGoFlags(foundCommand.args)];
     const configuredOptions = await runAndCollectHostError(problems, () =>
-      readOpenshiftOptions(files, options, container.onHost),
+      readOpenshiftOptions(files, options, container.toHostPath),
     );
-    return parseApiServerSettings([...options, ...(configuredOptions ?? [])], container.onHost);
+    return parseApiServerSettings([...options, ...(configuredOptions ?? [])], container.toHostPath);
   }
   return undefined;
 }
 
 /** Describes an API server from its flags. */
-export function parseApiServerSettings(options: Options, onHost: OnHost): ApiServer {
+export function parseApiServerSettings(options: Options, toHostPath: OnHost): ApiServer {
   const lastValueByOption = new Map(options);
   const getOptionHostPath = (option: string): string | undefined => {
     const value = lastValueByOption.get(option);
-    return value === undefined ? undefined : onHost(value);
+    return value === undefined ? undefined : toHostPath(value);
   };
   const bindAddress = lastValueByOption.get('bind-address') ?? '0.0.0.0';
   const address =
@@ -67,7 +67,7 @@ export function parseApiServerSettings(options: Options, onHost: OnHost): ApiSer
     ),
     reads: options.flatMap(([name, value]) =>
       FILE_FLAG.test(name) && value.startsWith('/') && !hasUnresolvedExpansion(value)
-        ? (onHost(value) ?? [])
+        ? (toHostPath(value) ?? [])
         : [],
     ),
   };
@@ -86,9 +86,9 @@ const FILE_FLAG = /(config|file|certificate|key)$/;
 async function readOpenshiftOptions(
   files: HostFiles,
   options: Options,
-  onHost: OnHost,
+  toHostPath: OnHost,
 ): Promise<[string, string][]> {
-  const hostPath = onHost(new Map(options).get('openshift-config') ?? '');
+  const hostPath = toHostPath(new Map(options).get('openshift-config') ?? '');
   const text = hostPath === undefined ? undefined : await readHostText(files, hostPath);
   if (hostPath === undefined || text === undefined) return [];
   const apiServerArguments = getField(parseYaml(text, hostPath)[0], 'apiServerArguments') ?? {};

@@ -49,7 +49,7 @@ export async function parseContainerRun(
     image,
     words: [...getOptionValues('--entrypoint').slice(-1), ...command],
     variables,
-    onHost: (file) => containerPathToHostPath(mounts, file),
+    toHostPath: (file) => containerPathToHostPath(mounts, file),
     runAs: parseUser(getOptionValues('-u', '--user').at(-1)),
   };
 }

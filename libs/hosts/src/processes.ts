@@ -71,16 +71,16 @@ export async function findProcessesStartedFrom(
   files: HostFiles,
   manifests: readonly string[],
 ): Promise<NamedProcess[]> {
-  const texts = (await Promise.all(manifests.map((file) => readFile(file, 'utf8').catch(() => '')))).filter(
-    (text) => text !== '',
-  );
-  if (texts.length === 0) return [];
+  const manifestTexts = (
+    await Promise.all(manifests.map((file) => readFile(file, 'utf8').catch(() => '')))
+  ).filter((text) => text !== '');
+  if (manifestTexts.length === 0) return [];
   return findProcesses(files, async ({ folder }) => {
     const line = await readFile(path.join(folder, 'cmdline'), 'utf8').catch(() => '');
     const words = line.split('\0').filter((word) => word !== '');
     return (
       words.some((word) => word.startsWith('--')) &&
-      texts.some((text) => words.every((word) => text.includes(word)))
+      manifestTexts.some((text) => words.every((word) => text.includes(word)))
     );
   });
 }

@@ -40,9 +40,9 @@ export function* parseShellCommands(
       word = (word ?? '') + quotedPart.text;
       offset = quotedPart.end;
     } else if (char === '$' || char === '`') {
-      const value = readShellExpansion(script, offset, variables);
-      word = (word ?? '') + value.text;
-      offset = value.end;
+      const expansion = readShellExpansion(script, offset, variables);
+      word = (word ?? '') + expansion.text;
+      offset = expansion.end;
     } else if (char === '#' && word === undefined) {
       offset = findCharOrEnd(script, offset, '\n');
     } else if (char === '>' || char === '<') {
@@ -94,9 +94,9 @@ function readDoubleQuotedString(
         text += /["$`\\]/.test(nextCharacter) ? nextCharacter : char + nextCharacter;
       offset += 2;
     } else if (char === '$' || char === '`') {
-      const value = readShellExpansion(script, offset, variables);
-      text += value.text;
-      offset = value.end;
+      const expansion = readShellExpansion(script, offset, variables);
+      text += expansion.text;
+      offset = expansion.end;
     } else {
       text += char;
       offset += 1;

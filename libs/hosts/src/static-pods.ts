@@ -12,7 +12,7 @@ export interface Container {
   readonly words: readonly string[];
   readonly variables: Variables;
   /** Translates a container path to a host path. Returns undefined if no hostPath volume contains it. */
-  readonly onHost: (path: string) => string | undefined;
+  readonly toHostPath: (path: string) => string | undefined;
   readonly runAs: { readonly uid: number; readonly gid: number } | undefined;
 }
 
@@ -91,14 +91,14 @@ export function parsePods(documents: readonly unknown[]): Pod[] {
 }
 
 function parseContainer(pod: unknown, container: unknown): Container {
-  const variables = parseVariables(container);
+  const variables = parseLiteralEnvVariables(container);
   const words = [...asList(getField(container, 'command')), ...asList(getField(container, 'args'))];
   return {
     name: asString(getField(container, 'name')) ?? '',
     image: asString(getField(container, 'image')) ?? '',
     words: words.map((word) => expandVariables(asString(word) ?? '', variables)),
     variables,
-    onHost: createMountResolver(pod, container),
+    toHostPath: createMountResolver(pod, container),
     runAs: parseRunAs(pod, container),
   };
 }
@@ -113,7 +113,7 @@ export function resolveCommandLine({ words, image }: Container, program: string)
 }
 
 /** Returns the variables that have a literal value. Those with `valueFrom` are only known at run time. */
-function parseVariables(container: unknown): Variables {
+function parseLiteralEnvVariables(container: unknown): Variables {
   const variables = new Map<string, string>();
   for (const entry of asList(getField(container, 'env'))) {
     const name = asString(getField(entry, 'name'));
@@ -147,7 +147,9 @@ function createMountResolver(pod: unknown, container: unknown): (path: string) =
   // The innermost mount takes precedence.
   mounts.sort((a, b) => b.inside.length - a.inside.length);
   return (path) => {
-    const mount = mounts.find(({ inside }) => path === inside || path.startsWith(`${inside}/`));
+    const mount = mounts.find(
+      ({ inside: mountPath }) => path === mountPath || path.startsWith(`${mountPath}/`),
+    );
     if (mount?.outside === undefined) return undefined;
     return mount.outside + trimTrailingSlashes(path.slice(mount.inside.length)) || '/';
   };

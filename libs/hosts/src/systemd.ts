@@ -37,14 +37,19 @@ export async function findUnits(files: HostFiles, pattern: RegExp): Promise<Unit
       const text = await readHostText(files, file);
       if (text === undefined || !(pattern.test(text) || pattern.test(entry))) continue;
       // An alias is a link to the unit, so the target's name is used.
-      const { onHost } = resolveHostPath(files, file);
-      const unitFileName = path.posix.basename(onHost);
+      const { onHost: resolvedHostPath } = resolveHostPath(files, file);
+      const unitFileName = path.posix.basename(resolvedHostPath);
       for (const name of entry.includes('@.')
         ? enabledUnitNames.filter(createTemplateInstanceMatcher(entry))
         : [unitFileName]) {
         if (units.has(name)) continue;
-        const texts = [text, ...(await readDropIns(files, name))];
-        units.set(name, { name, file: onHost, texts, isEnabled: enabledUnitNames.includes(name) });
+        const unitAndDropInTexts = [text, ...(await readDropIns(files, name))];
+        units.set(name, {
+          name,
+          file: resolvedHostPath,
+          texts: unitAndDropInTexts,
+          isEnabled: enabledUnitNames.includes(name),
+        });
       }
     }
   }
@@ -67,10 +72,10 @@ function createTemplateInstanceMatcher(template: string): (name: string) => bool
 }
 
 async function readDropIns(files: HostFiles, unit: string): Promise<string[]> {
-  const names = [unit.replace(/@.*\.service$/, '@.service'), unit];
+  const templateAndUnitNames = [unit.replace(/@.*\.service$/, '@.service'), unit];
   const dropInsByName = new Map<string, string>();
   for (const folder of UNIT_FOLDERS) {
-    for (const name of new Set(names)) {
+    for (const name of new Set(templateAndUnitNames)) {
       const dropInFolder = path.posix.join(folder, `${name}.d`);
       if (!(await existsOnHost(files, dropInFolder))) continue;
       for (const entry of await listHostFolder(files, dropInFolder)) {
@@ -110,20 +115,20 @@ export async function readService(
   files: HostFiles,
   unit: Pick<UnitFile, 'name' | 'texts'>,
 ): Promise<Service> {
-  const expand = await createSpecifierExpander(files, unit.name);
+  const expandSpecifiers = await createSpecifierExpander(files, unit.name);
   const settings = unit.texts.flatMap((text) => parseServiceSettings(text));
   const getLastSettingValue = (key: string): string | undefined => {
     const value = listSettingValues(settings, key).at(-1);
-    return value === undefined ? undefined : expand(value);
+    return value === undefined ? undefined : expandSpecifiers(value);
   };
   const variables = new Map(
     listSettingValues(settings, 'Environment').flatMap((text) =>
-      splitWords(expand(text)).flatMap(parseAssignment),
+      splitWords(expandSpecifiers(text)).flatMap(parseAssignment),
     ),
   );
   // `EnvironmentFile=` overrides `Environment=`.
   for (const environmentFile of listSettingValues(settings, 'EnvironmentFile')) {
-    for (const file of await globHostFiles(files, expand(environmentFile).replace(/^-/, ''))) {
+    for (const file of await globHostFiles(files, expandSpecifiers(environmentFile).replace(/^-/, ''))) {
       for (const [name, value] of parseEnvironmentFile((await readHostText(files, file)) ?? '')) {
         variables.set(name, value);
       }
@@ -131,7 +136,9 @@ export async function readService(
   }
   const folder = (getLastSettingValue('WorkingDirectory') ?? '/').replace(/^-/, '');
   return {
-    commands: listSettingValues(settings, 'ExecStart').map((text) => parseExecStart(expand(text), variables)),
+    commands: listSettingValues(settings, 'ExecStart').map((text) =>
+      parseExecStart(expandSpecifiers(text), variables),
+    ),
     variables,
     user: getLastSettingValue('User'),
     group: getLastSettingValue('Group'),
@@ -183,7 +190,7 @@ async function createSpecifierExpander(files: HostFiles, unit: string): Promise<
   const machineId = (await readHostText(files, '/etc/machine-id'))?.trim();
   // If the host's file system is mounted below `/`, this process's hostname may differ from the host's.
   const hostName = files.root === '/' ? hostname() : (await readHostText(files, '/etc/hostname'))?.trim();
-  const values: Readonly<Record<string, string | undefined>> = {
+  const valuesBySpecifier: Readonly<Record<string, string | undefined>> = {
     '%': '%',
     n: unit,
     N: fullName,
@@ -203,7 +210,7 @@ async function createSpecifierExpander(files: HostFiles, unit: string): Promise<
     C: '/var/cache',
   };
   // An unknown specifier becomes `$(%x)`, which marks the value as only known at run time.
-  return (text) => text.replace(/%(.)/g, (_, letter: string) => values[letter] ?? `$(%${letter})`);
+  return (text) => text.replace(/%(.)/g, (_, letter: string) => valuesBySpecifier[letter] ?? `$(%${letter})`);
 }
 
 /** Looks up the uid and gid of a user on the host. A named group replaces the user's primary group. */

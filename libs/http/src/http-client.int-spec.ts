@@ -8,7 +8,7 @@ import path from 'node:path';
 import {
   type Certificates,
   ForwardProxy,
-  freePorts,
+  reserveFreePorts,
   makeCertificates,
   temporaryFolder,
 } from '@etcd-kloset/testing';
@@ -154,7 +154,7 @@ describe('a request through a proxy', () => {
     ['http', 'HTTP_PROXY'],
   ])('to an %s:// server', (scheme, variable) => {
     it('names a proxy that is down', async () => {
-      const address = `127.0.0.1:${(await freePorts(1))[0]!}`;
+      const address = `127.0.0.1:${(await reserveFreePorts(1))[0]!}`;
       await expect(
         get(`${scheme}://${HOST}`, { environment: { [variable]: `me:secret@${address}` } }),
       ).rejects.toMatchObject({

@@ -5,7 +5,7 @@ import { type Duplex } from 'node:stream';
 import { type ConnectionOptions, TLSSocket } from 'node:tls';
 import { HttpError } from './http-error.ts';
 import { type Environment, findProxy, type Proxy } from './proxy-settings.ts';
-import { openTunnel, proxyRefusedError, proxyUnreachableError, serverName } from './proxy-tunnel.ts';
+import { openTunnel, proxyRefusedError, proxyUnreachableError, getTlsServerName } from './proxy-tunnel.ts';
 import { type CaFile, readCaFile, loadTrustedContext } from './trusted-certificates.ts';
 
 export interface HttpClientOptions {
@@ -38,11 +38,13 @@ const CONTINUE_MS = 1000;
 
 type ConnectionCallback = (error: Error | null, socket: Duplex) => void;
 /** Request options that also say how to prepare a new TLS connection. Node passes them on to the agent. */
-type RoutedOptions = https.RequestOptions & { readonly prepare?: () => Promise<ConnectionOptions> };
+type RoutedOptions = https.RequestOptions & {
+  readonly prepareTlsConnection?: () => Promise<ConnectionOptions>;
+};
 
 class PreparingAgent extends https.Agent {
   override createConnection(options: RoutedOptions, connected: ConnectionCallback): undefined {
-    options.prepare!()
+    options.prepareTlsConnection!()
       .then((preparedOptions) => super.createConnection({ ...options, ...preparedOptions }))
       .then(
         (socket) => connected(null, socket!),
@@ -138,22 +140,22 @@ export class HttpClient {
       const request = startRequest(proxy.url, {
         path: url.origin + url.pathname + url.search,
         headers: { host: url.host, ...headers, ...proxy.headers },
-        servername: serverName(proxy.url),
-        prepare: () => Promise.resolve().then(() => ({ secureContext: loadSecureContext() })),
+        servername: getTlsServerName(proxy.url),
+        prepareTlsConnection: () => Promise.resolve().then(() => ({ secureContext: loadSecureContext() })),
       });
       // Do not reuse the connection. tinyproxy closes it after each response without announcing that, so the next
       // request would fail.
       request.once('response', () => (request.shouldKeepAlive = false));
       return request;
     }
-    const prepareTlsOptions = async (): Promise<ConnectionOptions> => {
+    const prepareTlsOptionsAndTunnel = async (): Promise<ConnectionOptions> => {
       const options = { ...tls, ...(tls?.ca === undefined && { secureContext: loadSecureContext() }) };
       if (proxy === undefined) return options;
       const socket = await openTunnel(proxy, url, loadSecureContext, signal);
       onTunnel();
       return { ...options, socket };
     };
-    return startRequest(url, { headers, lookup, prepare: prepareTlsOptions });
+    return startRequest(url, { headers, lookup, prepareTlsConnection: prepareTlsOptionsAndTunnel });
   }
 }
 

@@ -66,13 +66,13 @@ export async function postOnce(url: URL, options: PostOptions): Promise<PostedAn
     lookup: createPublicAddressLookup(allowPrivate, resolve),
     connectMs: limits.connectMs,
   });
-  const deadline = new AbortController();
+  const timeoutController = new AbortController();
   const startTimer = (ms: number, action: string): NodeJS.Timeout =>
-    setTimeout(() => deadline.abort(timeoutError(url, action, ms)), ms);
+    setTimeout(() => timeoutController.abort(timeoutError(url, action, ms)), ms);
   const answerTimer = startTimer(limits.answerMs ?? limits.wholeMs, 'answer');
   const finishTimer = startTimer(limits.wholeMs, 'finish');
   const signal = AbortSignal.any([
-    deadline.signal,
+    timeoutController.signal,
     ...(options.signal === undefined ? [] : [options.signal]),
   ]);
   try {

@@ -22,7 +22,7 @@ export async function openTunnel(
   const headers = { ...proxy.headers, host: authority };
   const agent =
     proxy.url.protocol === 'https:'
-      ? new https.Agent({ secureContext: secureContext(), servername: serverName(proxy.url) })
+      ? new https.Agent({ secureContext: secureContext(), servername: getTlsServerName(proxy.url) })
       : new http.Agent();
   const request = (proxy.url.protocol === 'https:' ? https : http).request(proxy.url, {
     method: 'CONNECT',
@@ -44,7 +44,7 @@ export async function openTunnel(
  * Returns the TLS server name (SNI), which is empty for an IP address. Without it, Node would take the name from the
  * `Host` header.
  */
-export function serverName(url: URL): string {
+export function getTlsServerName(url: URL): string {
   return isIP(getBareHostname(url)) === 0 ? url.hostname : '';
 }
 

@@ -136,8 +136,8 @@ export function isPublicAddress(address: string): boolean {
 function buildBlockList(networks: readonly string[], family: 'ipv4' | 'ipv6'): BlockList {
   const list = new BlockList();
   for (const network of networks) {
-    const [address, bits] = network.split('/');
-    list.addSubnet(address!, Number(bits), family);
+    const [address, prefixLength] = network.split('/');
+    list.addSubnet(address!, Number(prefixLength), family);
   }
   return list;
 }

@@ -4,7 +4,7 @@ export {
   type ChangesOptions,
   type Content,
   decryptAndDecodeValue,
-  listEntriesForChanges,
+  listEntriesToThawForChanges,
   type ReadValue,
 } from './keys/changes.ts';
 export { buildApplyCommands } from './keys/apply-commands.ts';

@@ -1,8 +1,8 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { shellCommand } from '@etcd-kloset/snapshot-io';
+import { formatShellCommand } from '@etcd-kloset/snapshot-io';
 import {
   type RestorePointChoice,
-  restorePointArguments,
+  buildRestorePointArguments,
   buildStoreAndKeyArguments,
   type StoreDescription,
 } from '@etcd-kloset/restore';
@@ -32,10 +32,11 @@ export function buildInspectCommands(
   store: StoreDescription,
   { key, prefix, namespace, before, reference = id, ...restorePoint }: InspectTarget,
 ): InspectCommands {
-  const formatCommand = (...words: readonly string[]): string => shellCommand(['etcd-kloset', ...words]);
+  const formatCommand = (...words: readonly string[]): string =>
+    formatShellCommand(['etcd-kloset', ...words]);
   const sourceArguments = [...buildStoreAndKeyArguments(store), '--cluster', cluster];
   const namespaceArguments = namespace === undefined ? [] : ['-n', namespace];
-  const pointArguments = restorePointArguments(restorePoint);
+  const pointArguments = buildRestorePointArguments(restorePoint);
   const prefixArguments = prefix === undefined || prefix.length === 0 ? [] : [formatKeyArgument(prefix)];
   const formatDiffSide = (snapshot: string, sideRevision: number | undefined): string =>
     sideRevision === undefined ? snapshot : `${snapshot}@${sideRevision}`;
@@ -80,7 +81,7 @@ export function buildInspectCommands(
           formatDiffSide(id, restorePoint.revision),
           ...(key === undefined ? prefixArguments : [formatKeyArgument(key)]),
           ...namespaceArguments,
-          ...restorePointArguments({ time: before.time }),
+          ...buildRestorePointArguments({ time: before.time }),
           ...sourceArguments,
         ),
       }),

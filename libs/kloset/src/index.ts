@@ -55,7 +55,7 @@ export {
   damageNoteName,
   parseObjectName,
   snapshotRecordName,
-  timestampPrefix,
+  getIdMillisecondPrefix,
   STORE_FILE,
   tableName,
   parseIdTime,
@@ -95,7 +95,7 @@ export {
   openChunk,
   type OpenChunk,
   encryptChunk,
-  checkChunkFitsMemory,
+  findChunkTooLargeError,
 } from './objects/chunk-object.ts';
 export {
   decryptOwnerOnlyAttachment,
@@ -106,7 +106,7 @@ export {
 export { type PlainRecord, parseSnapshotRecord, encryptRecord } from './objects/snapshot-record.ts';
 export {
   type PruneWaitOptions,
-  listObjectsAfterCommit,
+  waitForPrunesAndListObjects,
   type ListAfterCommitOptions,
   listReusableObjects,
   protectFromPrune,
@@ -196,7 +196,7 @@ export { readHeadersByObject, readSegmentHeaders } from './change-log/segment-he
 export {
   listClustersWithChangeLog,
   listSegments,
-  readEncryptedSegment,
+  readEncryptedChangeLogObject,
   wouldBeIgnoredForRevokedKey,
   listSegmentsInObject,
 } from './change-log/segment-objects.ts';
@@ -261,7 +261,7 @@ export { type Loss, describeLoss } from './damage/snapshot-losses.ts';
 export {
   type Marker,
   MAX_MARKER_BYTES,
-  putMarker,
+  putMarkerUnlessValidExists,
   putReport,
   readMarker,
   readValidMarkers,

@@ -22,7 +22,7 @@ export { typeHasSecretFields, maskSecrets } from './objects/mask-secrets.ts';
 export { buildNodeCommands } from './objects/node-label-and-taint-commands.ts';
 export { isNoisyResource, withoutManagedFields, withoutNoise } from './objects/noisy-fields.ts';
 export { type KnownTypes } from './objects/served-version.ts';
-export { resolveObjectName } from './keys/resolve-object-name.ts';
+export { listEtcdKeysForKubectlName } from './keys/resolve-object-name.ts';
 export { type ObjectKey, parseObjectKey } from './keys/parse-object-key.ts';
 export { parseResourceFromCrd, type Resource } from './keys/resources.ts';
 export type {

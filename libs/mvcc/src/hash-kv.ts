@@ -96,54 +96,57 @@ export function* findNewestLiveRows(
   revision: number,
   maxSlots = MAX_SLOTS,
 ): Steps<PositionSet> {
-  const bits = new Uint8Array(Math.ceil(rows.count / 8) || 1);
-  const slots = Math.min(maxSlots, 2 ** Math.ceil(Math.log2(Math.max(16, rows.count * 2))));
-  const passes = 2 ** Math.max(0, Math.ceil(Math.log2((rows.count * 2) / slots)));
-  let count = 0;
-  for (let pass = 0; pass < passes; pass++)
-    count += yield* markNewestRows(rows, revision, bits, slots, pass, passes);
-  return { count, has: (position) => (bits[position >>> 3]! & (1 << (position & 7))) !== 0 };
+  const liveRowBitmap = new Uint8Array(Math.ceil(rows.count / 8) || 1);
+  const slotCount = Math.min(maxSlots, 2 ** Math.ceil(Math.log2(Math.max(16, rows.count * 2))));
+  const passCount = 2 ** Math.max(0, Math.ceil(Math.log2((rows.count * 2) / slotCount)));
+  let liveRowCount = 0;
+  for (let pass = 0; pass < passCount; pass++)
+    liveRowCount += yield* markNewestRows(rows, revision, liveRowBitmap, slotCount, pass, passCount);
+  return {
+    count: liveRowCount,
+    has: (position) => (liveRowBitmap[position >>> 3]! & (1 << (position & 7))) !== 0,
+  };
 }
 
 function* markNewestRows(
   rows: RowSequence,
   revision: number,
-  bits: Uint8Array,
-  slots: number,
+  liveRowBitmap: Uint8Array,
+  slotCount: number,
   pass: number,
-  passes: number,
+  passCount: number,
 ): Steps<number> {
-  const lowHashes = new Uint32Array(slots);
-  const highHashes = new Uint32Array(slots);
-  const newestRows = new Uint32Array(slots); // position + 1; 0 is a free slot
-  const mask = slots - 1;
-  let count = 0;
+  const lowHashes = new Uint32Array(slotCount);
+  const highHashes = new Uint32Array(slotCount);
+  const newestRows = new Uint32Array(slotCount); // position + 1; 0 is a free slot
+  const mask = slotCount - 1;
+  let liveRowCount = 0;
   let position = -1;
   for (const batch of rows.batches()) {
     yield;
     const { f64, u32 } = batch;
     for (let i = 0; i < batch.count; i++) {
       position++;
-      if (f64[i * ROW_F64 + MAIN]! > revision) return count;
+      if (f64[i * ROW_F64 + MAIN]! > revision) return liveRowCount;
       const lowBits = u32[i * ROW_U32 + KEY_LOW]!;
       const highBits = u32[i * ROW_U32 + KEY_HIGH]!;
-      if (passes > 1 && highBits % passes !== pass) continue;
+      if (passCount > 1 && highBits % passCount !== pass) continue;
       let slot = lowBits & mask;
       while (newestRows[slot] !== 0 && (lowHashes[slot] !== lowBits || highHashes[slot] !== highBits))
         slot = (slot + 1) & mask;
       const olderPosition = newestRows[slot]! - 1;
-      if (olderPosition >= 0 && bits[olderPosition >>> 3]! & (1 << (olderPosition & 7))) {
-        bits[olderPosition >>> 3]! &= ~(1 << (olderPosition & 7));
-        count--;
+      if (olderPosition >= 0 && liveRowBitmap[olderPosition >>> 3]! & (1 << (olderPosition & 7))) {
+        liveRowBitmap[olderPosition >>> 3]! &= ~(1 << (olderPosition & 7));
+        liveRowCount--;
       }
       lowHashes[slot] = lowBits;
       highHashes[slot] = highBits;
       newestRows[slot] = position + 1;
       if (!(u32[i * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE)) {
-        bits[position >>> 3]! |= 1 << (position & 7);
-        count++;
+        liveRowBitmap[position >>> 3]! |= 1 << (position & 7);
+        liveRowCount++;
       }
     }
   }
-  return count;
+  return liveRowCount;
 }

@@ -34,13 +34,13 @@ export class LiveKeys {
    * @param keys the expected number of keys, to avoid resizing
    */
   constructor(seed?: Uint8Array, keys = 0) {
-    const slots = Math.max(INITIAL_SLOTS, 2 ** Math.ceil(Math.log2(keys * 2)));
+    const slotCount = Math.max(INITIAL_SLOTS, 2 ** Math.ceil(Math.log2(keys * 2)));
     this.#hasher = createKeyHasher(seed);
-    this.#low = new Uint32Array(slots);
-    this.#high = new Uint32Array(slots);
-    this.#main = new Float64Array(slots);
-    this.#sub = new Uint32Array(slots);
-    this.#state = new Uint32Array(slots);
+    this.#low = new Uint32Array(slotCount);
+    this.#high = new Uint32Array(slotCount);
+    this.#main = new Float64Array(slotCount);
+    this.#sub = new Uint32Array(slotCount);
+    this.#state = new Uint32Array(slotCount);
   }
 
   /** @param group a number below 2^30. The group of the key's newest version is kept. */
@@ -61,12 +61,12 @@ export class LiveKeys {
   /** Counts the live keys in each group. */
   countByGroup(groupCount: number): Float64Array {
     const counts = new Float64Array(groupCount);
-    for (const group of this.aliveGroups()) counts[group]!++;
+    for (const group of this.listGroupsOfLiveKeys()) counts[group]!++;
     return counts;
   }
 
   /** Returns the group of each live key, in no particular order. */
-  aliveGroups(): Uint32Array {
+  listGroupsOfLiveKeys(): Uint32Array {
     const groups = new Uint32Array(this.#count);
     let count = 0;
     for (const state of this.#state)
@@ -111,12 +111,12 @@ export class LiveKeys {
       this.#sub,
       this.#state,
     ];
-    const slots = state.length * 2;
-    this.#low = new Uint32Array(slots);
-    this.#high = new Uint32Array(slots);
-    this.#main = new Float64Array(slots);
-    this.#sub = new Uint32Array(slots);
-    this.#state = new Uint32Array(slots);
+    const slotCount = state.length * 2;
+    this.#low = new Uint32Array(slotCount);
+    this.#high = new Uint32Array(slotCount);
+    this.#main = new Float64Array(slotCount);
+    this.#sub = new Uint32Array(slotCount);
+    this.#state = new Uint32Array(slotCount);
     for (let i = 0; i < state.length; i++) {
       if (state[i] === 0) continue;
       const slot = this.#findSlot(lowHashes[i]!, highHashes[i]!);

@@ -83,7 +83,7 @@ describe.each([
   const total = 4 * BLOCK + 100;
   let log: RowLog;
   beforeEach(() => {
-    log = new RowLog({ memoryRows, openSpill });
+    log = new RowLog({ memoryRows, openSpillFile: openSpill });
     fill(log, 0, total);
   });
 
@@ -156,7 +156,7 @@ describe.each([
 
 describe('a RowLog whose spill file was truncated', () => {
   it('throws instead of returning zeros', () => {
-    const log = new RowLog({ memoryRows: 0, openSpill });
+    const log = new RowLog({ memoryRows: 0, openSpillFile: openSpill });
     fill(log, 0, 2 * BLOCK + 1);
     openSync(path.join(folder, 'spill'), 'w');
     expect(() => log.read(0, 10)).toThrow('shorter');
@@ -167,7 +167,7 @@ describe('the runs of a RowRuns', () => {
   const total = 3 * BLOCK + 50;
   let log: RowLog;
   beforeAll(() => {
-    log = new RowLog({ memoryRows: BLOCK, openSpill: () => openSync(path.join(folder, 'runs'), 'w+') });
+    log = new RowLog({ memoryRows: BLOCK, openSpillFile: () => openSync(path.join(folder, 'runs'), 'w+') });
     fill(log, 0, total);
   });
   afterAll(() => {

@@ -62,7 +62,7 @@ interface RowLogOptions {
   /** The number of rows that are kept in memory. Later rows go to the spill file. Default: 262,144 (14 MiB). */
   readonly memoryRows?: number;
   /** Opens the spill file when it is first needed. The log closes it. */
-  readonly openSpill: () => number;
+  readonly openSpillFile: () => number;
 }
 
 /** The state of a RowLog in a form that can be sent to another thread of the same process. */
@@ -90,7 +90,7 @@ export class RowLog {
 
   constructor(options: RowLogOptions) {
     this.#memoryBlocks = Math.max(0, Math.floor((options.memoryRows ?? 16 * BLOCK_ROWS) / BLOCK_ROWS));
-    this.#openSpill = options.openSpill;
+    this.#openSpill = options.openSpillFile;
     this.#tail = createBlock();
   }
 
@@ -100,7 +100,7 @@ export class RowLog {
    * closing the descriptor here as well could close an unrelated file that has reused its number.
    */
   static fromShared(shared: SharedRowLog): RowLog {
-    const log = new RowLog({ openSpill: throwReadOnly });
+    const log = new RowLog({ openSpillFile: throwReadOnly });
     log.#isReadOnly = true;
     log.#blocks = shared.blocks.map((block) => createRowBatch(block, 0, BLOCK_ROWS));
     log.#tail = createRowBatch(shared.tail, 0, BLOCK_ROWS);
@@ -145,10 +145,10 @@ export class RowLog {
     let row = start;
     let writeOffset = offset;
     while (row < start + count) {
-      const block = Math.floor(row / BLOCK_ROWS);
-      const rowInBlock = row - block * BLOCK_ROWS;
+      const blockIndex = Math.floor(row / BLOCK_ROWS);
+      const rowInBlock = row - blockIndex * BLOCK_ROWS;
       const rowsToRead = Math.min(start + count - row, BLOCK_ROWS - rowInBlock);
-      this.#copyRowsFromBlock(block, rowInBlock, rowsToRead, output, writeOffset);
+      this.#copyRowsFromBlock(blockIndex, rowInBlock, rowsToRead, output, writeOffset);
       row += rowsToRead;
       writeOffset += rowsToRead * ROW_BYTES;
     }
@@ -161,34 +161,35 @@ export class RowLog {
   }
 
   #storeFullTailBlock(): void {
-    const block = this.#count / BLOCK_ROWS - 1;
+    const blockIndex = this.#count / BLOCK_ROWS - 1;
     if (this.#blocks.length < this.#memoryBlocks) {
       this.#blocks.push(this.#tail);
       this.#tail = createBlock();
     } else {
       this.#spill ??= this.#openSpill();
-      const position = (block - this.#blocks.length) * BLOCK_ROWS * ROW_BYTES;
+      const position = (blockIndex - this.#blocks.length) * BLOCK_ROWS * ROW_BYTES;
       writeFully(this.#spill, this.#tail.bytes, position);
     }
     this.#tailCount = 0;
   }
 
   #copyRowsFromBlock(
-    block: number,
-    inBlock: number,
+    blockIndex: number,
+    rowInBlock: number,
     count: number,
     output: Uint8Array,
     offset: number,
   ): void {
-    const startOffset = inBlock * ROW_BYTES;
+    const startOffset = rowInBlock * ROW_BYTES;
     const size = count * ROW_BYTES;
     const cachedBlock =
-      this.#blocks[block] ?? (block * BLOCK_ROWS === this.#count - this.#tailCount ? this.#tail : undefined);
+      this.#blocks[blockIndex] ??
+      (blockIndex * BLOCK_ROWS === this.#count - this.#tailCount ? this.#tail : undefined);
     if (cachedBlock !== undefined) {
       output.set(cachedBlock.bytes.subarray(startOffset, startOffset + size), offset);
       return;
     }
-    const position = (block - this.#blocks.length) * BLOCK_ROWS * ROW_BYTES + startOffset;
+    const position = (blockIndex - this.#blocks.length) * BLOCK_ROWS * ROW_BYTES + startOffset;
     readFully(this.#spill!, output.subarray(offset, offset + size), position);
   }
 }
@@ -214,8 +215,8 @@ export interface SharedRowRuns {
 export class RowRuns implements RowSequence {
   #starts: Uint32Array = new Uint32Array(1024);
   #counts: Uint32Array = new Uint32Array(1024);
-  #runs = 0;
-  #rows = 0;
+  #runCount = 0;
+  #rowCount = 0;
   readonly #log: RowLog;
 
   constructor(log: RowLog) {
@@ -223,15 +224,15 @@ export class RowRuns implements RowSequence {
   }
 
   get count(): number {
-    return this.#rows;
+    return this.#rowCount;
   }
 
   /** The runs as plain arrays, for another thread. */
   toShared(): SharedRowRuns {
     return {
-      starts: this.#starts.slice(0, this.#runs),
-      counts: this.#counts.slice(0, this.#runs),
-      rows: this.#rows,
+      starts: this.#starts.slice(0, this.#runCount),
+      counts: this.#counts.slice(0, this.#runCount),
+      rows: this.#rowCount,
     };
   }
 
@@ -239,29 +240,29 @@ export class RowRuns implements RowSequence {
     const runs = new RowRuns(log);
     runs.#starts = shared.starts;
     runs.#counts = shared.counts;
-    runs.#runs = shared.starts.length;
-    runs.#rows = shared.rows;
+    runs.#runCount = shared.starts.length;
+    runs.#rowCount = shared.rows;
     return runs;
   }
 
   add(start: number, count: number): void {
-    const lastIndex = this.#runs - 1;
-    this.#rows += count;
+    const lastIndex = this.#runCount - 1;
+    this.#rowCount += count;
     if (lastIndex >= 0 && this.#starts[lastIndex]! + this.#counts[lastIndex]! === start) {
       this.#counts[lastIndex]! += count;
       return;
     }
-    if (this.#runs === this.#starts.length) this.#grow();
-    this.#starts[this.#runs] = start;
-    this.#counts[this.#runs] = count;
-    this.#runs++;
+    if (this.#runCount === this.#starts.length) this.#grow();
+    this.#starts[this.#runCount] = start;
+    this.#counts[this.#runCount] = count;
+    this.#runCount++;
   }
 
   *batches(): Generator<RowBatch> {
     const buffer = new ArrayBuffer(BLOCK_ROWS * ROW_BYTES);
     const bytes = new Uint8Array(buffer);
     let filledRows = 0;
-    for (let run = 0; run < this.#runs; run++) {
+    for (let run = 0; run < this.#runCount; run++) {
       let start = this.#starts[run]!;
       let rowsLeft = this.#counts[run]!;
       while (rowsLeft > 0) {
@@ -281,10 +282,10 @@ export class RowRuns implements RowSequence {
 
   #grow(): void {
     const grownStarts = new Uint32Array(Math.max(16, this.#starts.length * 2));
-    const counts = new Uint32Array(Math.max(16, this.#starts.length * 2));
+    const grownCounts = new Uint32Array(Math.max(16, this.#starts.length * 2));
     grownStarts.set(this.#starts);
-    counts.set(this.#counts);
+    grownCounts.set(this.#counts);
     this.#starts = grownStarts;
-    this.#counts = counts;
+    this.#counts = grownCounts;
   }
 }

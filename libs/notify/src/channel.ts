@@ -114,11 +114,11 @@ export class Channel {
     signal: AbortSignal | undefined,
     readFailure?: ReadFailure,
   ): Promise<void> {
-    const [type, text] =
+    const [contentType, text] =
       typeof content === 'string' ? ['text/plain', content] : ['application/json', JSON.stringify(content)];
     await postToWebhook(
       this.#buildTarget(secrets),
-      { body: Buffer.from(text), headers: { 'content-type': `${type}; charset=utf-8` } },
+      { body: Buffer.from(text), headers: { 'content-type': `${contentType}; charset=utf-8` } },
       { signal, readFailure, limits: { wholeMs: this.#settings.timeout } },
     );
   }

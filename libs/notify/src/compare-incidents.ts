@@ -32,14 +32,14 @@ export interface Change {
 
 /** The problems that concern a channel, each with only those of its clusters that the channel covers. */
 export function selectChannelProblems(
-  { list, labels }: Situation,
-  { name, selects }: ChannelSettings,
+  { list: problemList, labels: labelsByCluster }: Situation,
+  { name, selects: coversCluster }: ChannelSettings,
 ): readonly Problem[] {
-  const problems = list.problems.filter(({ id }) => id !== `channel.failing///${name}`);
-  if (selects === undefined) return problems;
+  const problems = problemList.problems.filter(({ id }) => id !== `channel.failing///${name}`);
+  if (coversCluster === undefined) return problems;
   return filterProblemsByCluster(
     { problems },
-    (cluster) => labels.has(cluster) && selects(labels.get(cluster)!),
+    (cluster) => labelsByCluster.has(cluster) && coversCluster(labelsByCluster.get(cluster)!),
     true,
   );
 }

@@ -1,5 +1,5 @@
 import { formatTruncatedList, isOngoingCriticalProblem } from '@etcd-kloset/catalog';
-import { printable } from '@etcd-kloset/errors';
+import { escapeForTerminal } from '@etcd-kloset/errors';
 import { type ChannelSettings } from './channel-settings.ts';
 import { selectChannelProblems, type Situation } from './compare-incidents.ts';
 
@@ -13,7 +13,7 @@ export function buildHeartbeatPing(
   situation: Situation,
   channel: ChannelSettings,
 ): { readonly kind: 'success' | 'fail'; readonly text: string } | undefined {
-  const { list, labels } = situation;
+  const { list: problemList, labels: labelsByCluster } = situation;
   const problems = selectChannelProblems(situation, channel);
   const failures = problems.filter(isOngoingCriticalProblem);
   const failureIds = new Set<string | undefined>(failures.map(({ id }) => id));
@@ -22,12 +22,17 @@ export function buildHeartbeatPing(
     .map(({ clusters, cause }) =>
       clusters.length === 0 ? cause : `${formatTruncatedList(clusters)}: ${cause}`,
     );
-  if (lines.length > 0) return { kind: 'fail', text: printable(lines.join('\n')) };
+  if (lines.length > 0) return { kind: 'fail', text: escapeForTerminal(lines.join('\n')) };
   const coveredClusters = new Set(
-    [...labels].flatMap(([name, clusterLabels]) => (channel.selects?.(clusterLabels) === false ? [] : name)),
+    [...labelsByCluster].flatMap(([name, clusterLabels]) =>
+      channel.selects?.(clusterLabels) === false ? [] : name,
+    ),
   );
-  const unconfirmedClusters = list.unconfirmed.filter(({ cluster }) => coveredClusters.has(cluster));
-  if (list.hasUnknownClusters === true || unconfirmedClusters.some(({ status }) => status === 'unknown'))
+  const unconfirmedClusters = problemList.unconfirmed.filter(({ cluster }) => coveredClusters.has(cluster));
+  if (
+    problemList.hasUnknownClusters === true ||
+    unconfirmedClusters.some(({ status }) => status === 'unknown')
+  )
     return undefined;
   if (coveredClusters.size === 0) return { kind: 'fail', text: 'No cluster matches this heartbeat.' };
   const warnings = problems.filter(({ severity, endedAt }) => severity !== 'info' && endedAt === undefined);

@@ -4,7 +4,7 @@ import {
   PROBLEM_CODES,
   PROBLEM_KINDS,
 } from '@etcd-kloset/catalog';
-import { formatTime, printable } from '@etcd-kloset/errors';
+import { formatTime, escapeForTerminal } from '@etcd-kloset/errors';
 import { type CloudEvent, type EventData, summarizeEvent } from '@etcd-kloset/jobs/webhooks';
 
 /** An incident or an event as people read it. All texts are plain text. */
@@ -36,7 +36,7 @@ export function describeEvent(event: CloudEvent, publicUrl: string | undefined):
   return {
     title: `[${status.toUpperCase()}] ${summary}`,
     summary,
-    details: truncate(printable(lines.filter((line) => line !== undefined).join('\n')), MAX_DETAILS),
+    details: truncate(escapeForTerminal(lines.filter((line) => line !== undefined).join('\n')), MAX_DETAILS),
     link: publicUrl && `${publicUrl.replace(/\/$/, '')}/#${buildConsolePath(data)}`,
   };
 }
@@ -66,7 +66,7 @@ export function combineIncidents(
     EventData<'problem.opened'>,
     ...EventData<'problem.opened'>[],
   ];
-  const example =
+  const examplePrefix =
     firstIncident.clusters.length === 1 ? `For example, in ${firstIncident.clusters[0]!}` : 'For example';
   return {
     ...firstIncident,
@@ -76,7 +76,7 @@ export function combineIncidents(
     clusters: [...new Set(incidents.flatMap(({ clusters }) => clusters))],
     cause: otherIncidents.every(({ cause }) => cause === firstIncident.cause)
       ? firstIncident.cause
-      : `${example}: ${firstIncident.cause}`,
+      : `${examplePrefix}: ${firstIncident.cause}`,
   };
 }
 

@@ -52,19 +52,23 @@ export class Notifier {
    * @returns whether every channel is up to date
    * @throws the errors of the state store
    */
-  async notify(round: Round, signal = new AbortController().signal): Promise<boolean> {
-    const { list, channels } = round;
+  async runDeliveryRound(round: Round, signal = new AbortController().signal): Promise<boolean> {
+    const { list: problemList, channels } = round;
     const loadedState = await this.#store.load();
-    let state: NotifierState = { revision: 0, channels: {}, ...loadedState, list };
+    let state: NotifierState = { revision: 0, channels: {}, ...loadedState, list: problemList };
     const runSerially = createLimiter(1);
     const saveState = (isChanged: boolean, channelStates = state.channels): Promise<void> => {
       // The state revision is at least the current time, so that it also exceeds the revision of any saved state that
       // could not be loaded.
-      const revision = isChanged ? Math.max(state.revision + 1, Date.parse(list.time)) : state.revision;
-      state = { list, revision, channels: channelStates };
+      const revision = isChanged
+        ? Math.max(state.revision + 1, Date.parse(problemList.time))
+        : state.revision;
+      state = { list: problemList, revision, channels: channelStates };
       return runSerially(() => this.#store.save(state));
     };
-    await saveState(computeProblemListFingerprint(loadedState?.list) !== computeProblemListFingerprint(list));
+    await saveState(
+      computeProblemListFingerprint(loadedState?.list) !== computeProblemListFingerprint(problemList),
+    );
     const results = await Promise.all(
       channels.map((settings) =>
         settings.format === 'heartbeat'
@@ -84,12 +88,12 @@ export class Notifier {
   async #deliverChanges(
     round: Round,
     settings: ChannelSettings,
-    { told, retry }: ChannelState,
+    { told: notifiedIncidents, retry }: ChannelState,
     signal: AbortSignal,
     save: (state: ChannelState, isChanged: boolean) => Promise<void>,
   ): Promise<boolean> {
     const now = Date.parse(round.list.time);
-    const changes = listIncidentChangesToSend(round, settings, told);
+    const changes = listIncidentChangesToSend(round, settings, notifiedIncidents);
     if (retry !== undefined && Date.parse(retry.at) > now) return changes.length === 0;
     const channel = new Channel(settings);
     const startedAt = performance.now();
@@ -98,16 +102,16 @@ export class Notifier {
       if (signal.aborted || performance.now() - startedAt > ROUND_MS) return false;
       const { isResolution } = batch[0]!;
       const incidents = batch.map(({ incident }) => incident);
-      const keys = new Set(incidents.map(({ dedupKey }) => dedupKey));
-      const otherIncidents = told.filter(({ dedupKey }) => !keys.has(dedupKey));
+      const dedupKeys = new Set(incidents.map(({ dedupKey }) => dedupKey));
+      const otherIncidents = notifiedIncidents.filter(({ dedupKey }) => !dedupKeys.has(dedupKey));
       const failure = await this.#awaitAndReportDelivery(
         settings,
         channel.sendIncidents(incidents, isResolution),
       );
       if (failure === undefined) {
-        told = isResolution ? otherIncidents : [...otherIncidents, ...incidents];
+        notifiedIncidents = isResolution ? otherIncidents : [...otherIncidents, ...incidents];
         retry = undefined;
-        await save({ told }, true);
+        await save({ told: notifiedIncidents }, true);
         continue;
       }
       // After a failed delivery to PagerDuty, record the incident as unconfirmed, because PagerDuty may have opened the
@@ -115,9 +119,12 @@ export class Notifier {
       // an unknown alert.
       const mayHaveOpenedAlert = !isResolution && settings.format === 'pagerduty';
       if (mayHaveOpenedAlert)
-        told = [...otherIncidents, ...incidents.map((incident) => ({ ...incident, isUnconfirmed: true }))];
+        notifiedIncidents = [
+          ...otherIncidents,
+          ...incidents.map((incident) => ({ ...incident, isUnconfirmed: true })),
+        ];
       await save(
-        { told, retry: planRetry(failure.error, retry, now) },
+        { told: notifiedIncidents, retry: planRetry(failure.error, retry, now) },
         mayHaveOpenedAlert && retry === undefined,
       );
       return false;
@@ -175,11 +182,11 @@ function computeProblemListFingerprint(list: ProblemList | undefined): string {
 }
 
 function planRetry(error: unknown, previousRetry: ChannelState['retry'], now: number): ChannelState['retry'] {
-  const failures = (previousRetry?.failures ?? 0) + 1;
+  const failureCount = (previousRetry?.failures ?? 0) + 1;
   const retryAfterMs = isKlosetError(error) ? error.context['retryAfterMs'] : undefined;
-  const backOffMs = Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** (failures - 1));
+  const backOffMs = Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** (failureCount - 1));
   const waitMs = Math.max(backOffMs, typeof retryAfterMs === 'number' ? retryAfterMs : 0);
-  return { failures, at: new Date(now + waitMs).toISOString() };
+  return { failures: failureCount, at: new Date(now + waitMs).toISOString() };
 }
 
 /**

@@ -65,17 +65,20 @@ export async function sendEmail(
 function smtpError(webhook: string, host: string, cause: unknown): JobsError {
   const { responseCode: status } = cause as { readonly responseCode?: number };
   const options = { cause, context: { webhook, host } };
-  const subject = `The mail server ${host} (notification channel ${webhook})`;
+  const serverDescription = `The mail server ${host} (notification channel ${webhook})`;
   if (status === undefined) {
     const advice = 'Check its address and port, and that its certificate is trusted (caFile).';
-    return new JobsError('webhook.unreachable', `${subject} could not be reached.`, {
+    return new JobsError('webhook.unreachable', `${serverDescription} could not be reached.`, {
       ...options,
       advice,
       retryable: true,
     });
   }
   if (status < 500)
-    return new JobsError('webhook.failed', `${subject} answered ${status}.`, { ...options, retryable: true });
+    return new JobsError('webhook.failed', `${serverDescription} answered ${status}.`, {
+      ...options,
+      retryable: true,
+    });
   const advice = 'Check the addresses, the user and the password, and that the server offers STARTTLS.';
-  return new JobsError('webhook.refused', `${subject} answered ${status}.`, { ...options, advice });
+  return new JobsError('webhook.refused', `${serverDescription} answered ${status}.`, { ...options, advice });
 }

@@ -98,13 +98,13 @@ export function invalidConfigurationError(
     (a, b) => (a.line ?? 0) - (b.line ?? 0) || (a.column ?? 0) - (b.column ?? 0),
   );
   const subject = file === undefined ? 'The configuration' : `The configuration ${file}`;
-  const count = sortedProblems.length === 1 ? 'a mistake' : `${sortedProblems.length} mistakes`;
+  const mistakeCountText = sortedProblems.length === 1 ? 'a mistake' : `${sortedProblems.length} mistakes`;
   const shownProblems = sortedProblems.slice(0, MAX_PROBLEMS_SHOWN).map(formatProblem);
   if (sortedProblems.length > MAX_PROBLEMS_SHOWN)
     shownProblems.push(`and ${sortedProblems.length - MAX_PROBLEMS_SHOWN} more`);
   return new PlatformError(
     'config.invalid',
-    [`${subject} has ${count}:`, ...shownProblems.map((line) => `  ${line}`)].join('\n'),
+    [`${subject} has ${mistakeCountText}:`, ...shownProblems.map((line) => `  ${line}`)].join('\n'),
     {
       advice: 'docs/reference/configuration.md explains every key.',
       context: { file, problems: sortedProblems.length },

@@ -64,7 +64,7 @@ export {
   parseDefinitionKeys,
   isOrderSignedAndUnexpired,
   generateDefinitionKeyPair,
-  signOrder,
+  signMaintenanceOrder,
 } from './registry/definition-signing-keys.ts';
 export { mergeCredentials } from './registry/merge-credentials.ts';
 export { toEditableDefinition, parseDefinitionFromRequest } from './registry/parse-definition.ts';
@@ -76,7 +76,7 @@ export {
   type Stop,
   waitForAbort,
 } from './service/boot.ts';
-export { BOOT, bootModule } from './service/boot.module.ts';
+export { BOOT, createBootModule } from './service/boot.module.ts';
 export { createServiceInfrastructure } from './service/create-boot.ts';
 export {
   countBuffersAsHeap,
@@ -92,7 +92,7 @@ export { logStartup } from './service/startup-checks.ts';
 export { buildConfiguredStorageOptions } from './stores/configured-storage.ts';
 export { FullStores, probeWrite } from './stores/full-stores.ts';
 export { type StoreOperation } from './stores/observed-storage.ts';
-export { storeHangsError } from './stores/pooled-store.ts';
+export { storeTimeoutError } from './stores/pooled-store.ts';
 export { createStorePool, type OpenedStore, type StorePool } from './stores/store-pool.ts';
 export { traceFanOutJob, withJobContext } from './telemetry/job-telemetry.ts';
 export { type Metrics, METRICS } from './telemetry/metrics.ts';
@@ -118,4 +118,9 @@ export {
   openPerStoreQueues,
   type StoreQueues,
 } from './workers/store-queues.ts';
-export { QueueProcessor, runWorkers, monitorWorker, startQueueWorker } from './workers/queue-processor.ts';
+export {
+  QueueProcessor,
+  runWorkerService,
+  monitorWorker,
+  startQueueWorker,
+} from './workers/queue-processor.ts';

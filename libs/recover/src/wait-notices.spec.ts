@@ -20,9 +20,9 @@ function passSeconds(seconds: number): void {
 
 describe('WaitNotices', () => {
   it('names the hosts that are still working, and what they wait for, in every nine seconds of silence', async () => {
-    await waits.waitFor('cp1', Promise.resolve());
-    for (const host of ['cp2', 'cp3', 'cp4']) void waits.waitFor(host, never);
-    waits.describeWait('cp4', 'etcd does not serve yet');
+    await waits.trackHostWork('cp1', Promise.resolve());
+    for (const host of ['cp2', 'cp3', 'cp4']) void waits.trackHostWork(host, never);
+    waits.setWaitSubject('cp4', 'etcd does not serve yet');
     passSeconds(18);
     expect(printed).toEqual(Array(2).fill('still waiting for cp2 and cp3; cp4 (etcd does not serve yet)'));
   });
@@ -30,9 +30,9 @@ describe('WaitNotices', () => {
   it('prints nothing while other output appears, or while the operator is asked a question', () => {
     for (let round = 0; round < 3; round++) {
       passSeconds(5);
-      waits.noteOutput();
+      waits.resetSilenceTimer();
     }
-    void waits.pauseFor(never);
+    void waits.muteDuringPrompt(never);
     passSeconds(60);
     expect(printed).toEqual([]);
   });

@@ -18,19 +18,19 @@ export class WaitNotices {
   readonly #waits = new Set<Wait>();
   readonly #timer = setInterval(() => this.#printIfSilent(), CHECK_MS).unref();
   #silentMs = 0;
-  #prompts = 0;
+  #openPromptCount = 0;
 
   constructor(print: (sentence: string) => void) {
     this.#print = print;
   }
 
   /** Records that the command has printed something. */
-  noteOutput(): void {
+  resetSilenceTimer(): void {
     this.#silentMs = 0;
   }
 
   /** Names the host in the notices while `work` runs. */
-  async waitFor<Result>(host: string, work: Promise<Result>, subject?: string): Promise<Result> {
+  async trackHostWork<Result>(host: string, work: Promise<Result>, subject?: string): Promise<Result> {
     const wait = { host, subject };
     this.#waits.add(wait);
     try {
@@ -41,18 +41,18 @@ export class WaitNotices {
   }
 
   /** Says what the running work on a host is waiting for. */
-  describeWait(host: string, subject: string): void {
+  setWaitSubject(host: string, subject: string): void {
     for (const wait of this.#waits) if (wait.host === host) wait.subject = subject;
   }
 
   /** Prints nothing while the operator is being asked a question. */
-  async pauseFor<Result>(prompt: Promise<Result>): Promise<Result> {
-    this.#prompts++;
+  async muteDuringPrompt<Result>(prompt: Promise<Result>): Promise<Result> {
+    this.#openPromptCount++;
     try {
       return await prompt;
     } finally {
-      this.#prompts--;
-      this.noteOutput();
+      this.#openPromptCount--;
+      this.resetSilenceTimer();
     }
   }
 
@@ -62,8 +62,8 @@ export class WaitNotices {
 
   #printIfSilent(): void {
     this.#silentMs += CHECK_MS;
-    if (this.#prompts > 0 || this.#silentMs < MAX_SILENCE_MS) return;
-    this.noteOutput();
+    if (this.#openPromptCount > 0 || this.#silentMs < MAX_SILENCE_MS) return;
+    this.resetSilenceTimer();
     const parts = Array.from(
       Map.groupBy(this.#waits, ({ subject }) => subject),
       ([subject, waits]) => {

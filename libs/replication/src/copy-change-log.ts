@@ -1,4 +1,4 @@
-import { plural } from '@etcd-kloset/errors';
+import { formatCountWithNoun } from '@etcd-kloset/errors';
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import {
   ignoreObjectError,
@@ -17,7 +17,7 @@ import {
   listSegmentsReplacedByRollUps,
   findChangeLogRetentionStart,
   putObject,
-  readEncryptedSegment,
+  readEncryptedChangeLogObject,
   SKEW_MS,
   type Store,
   listSegmentsInObject,
@@ -78,7 +78,7 @@ export async function copyChangeLog(
   { dryRun = false, signal, onCopied, warn }: ChangeLogCopyOptions = {},
 ): Promise<ChangeLogCopy> {
   const totals: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
-  const ignoredSegments: ListedSegment[] = [];
+  const objectsWithRevokedKey: ListedSegment[] = [];
   const corruptSegments: ListedSegment[] = [];
   let neededObjects: readonly ListedSegment[] = [];
   let epochs: Awaited<ReturnType<typeof readKeyEpochStarts>> = [];
@@ -89,14 +89,15 @@ export async function copyChangeLog(
   const copyObject = async (object: ListedSegment): Promise<void> => {
     const { id, size } = object;
     try {
-      const bytes = dryRun && epochs.length === 0 ? undefined : await readEncryptedSegment(source, id);
+      const bytes =
+        dryRun && epochs.length === 0 ? undefined : await readEncryptedChangeLogObject(source, id);
       const expectedArrivalTime =
         epochs.length === 0 ? undefined : new Date(+(await to.storage.now()) + UPLOAD_ALLOWANCE_MS);
       if (
         expectedArrivalTime !== undefined &&
         wouldBeIgnoredForRevokedKey(id, bytes!, epochs, expectedArrivalTime)
       )
-        return void ignoredSegments.push(object);
+        return void objectsWithRevokedKey.push(object);
       if (!dryRun) await putObject(target.store, changeLogObjectName(cluster, id), bytes!);
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;
@@ -115,7 +116,8 @@ export async function copyChangeLog(
     const copyStart = await findChangeLogCopyStart(from.storage, snapshots);
     if (copyStart === undefined) return totals;
     neededObjects = (await listSegmentObjects(source)).filter(
-      ({ id, modified }) => +modified > copyStart.modified && +parseIdTime(id) >= copyStart.id,
+      ({ id, modified }) =>
+        +modified > copyStart.modifiedAfterMs && +parseIdTime(id) >= copyStart.minIdTimeMs,
     );
     if (neededObjects.length === 0) return totals;
     const targetSegments = await listSegmentObjects(target);
@@ -143,17 +145,17 @@ export async function copyChangeLog(
       LIMITS,
       copyObject,
     );
-    if (!dryRun) await copyHeaderIndexes(source, target, copyStart.id);
+    if (!dryRun) await copyHeaderIndexes(source, target, copyStart.minIdTimeMs);
     // A skipped object is no loss if it was signed again with the new key, because the target has that newer object
     // with the same segments.
     const usableIds = new Set(
       await listSegmentIdsInMergedObjects(
         source,
-        neededObjects.filter((each) => !ignoredSegments.includes(each)),
-        ignoredSegments,
+        neededObjects.filter((each) => !objectsWithRevokedKey.includes(each)),
+        objectsWithRevokedKey,
       ),
     );
-    const segmentsPerIgnoredObject = await mapConcurrently(ignoredSegments, LIMITS.atOnce, (each) =>
+    const segmentsPerIgnoredObject = await mapConcurrently(objectsWithRevokedKey, LIMITS.atOnce, (each) =>
       listSegmentsInObject(source, each),
     );
     const omittedCount = segmentsPerIgnoredObject.filter(
@@ -161,7 +163,7 @@ export async function copyChangeLog(
     ).length;
     if (omittedCount === 0) return totals;
     warn?.(
-      `${plural(omittedCount, 'change-log object')} from before the key rotation could not be copied, because ${to.storage.url} would ignore the old key. ` +
+      `${formatCountWithNoun(omittedCount, 'change-log object')} from before the key rotation could not be copied, because ${to.storage.url} would ignore the old key. ` +
         'Run `etcd-kloset prune` on the source, which signs objects older than an hour with the new key, and copy again',
     );
     return { ...totals, ignored: omittedCount };
@@ -185,7 +187,7 @@ async function copyHeaderIndexes(source: Place, target: Place, sinceMs: number):
     currentIndexes.filter(({ id }) => !existingIds.has(id)),
     LIMITS,
     async ({ id }) => {
-      const bytes = await ignoreObjectError(readEncryptedSegment(source, id));
+      const bytes = await ignoreObjectError(readEncryptedChangeLogObject(source, id));
       const expectedArrivalTime =
         epochs.length === 0
           ? new Date(0)
@@ -213,15 +215,17 @@ async function readKeyEpochStarts(store: Store): Promise<{ epoch: number; create
   );
 }
 
-/** Lists the ids of the segments inside merged objects, for the hours that `others` cover. */
+/** Lists the ids of the segments inside merged objects, for the hours that `segmentsDefiningHours` cover. */
 async function listSegmentIdsInMergedObjects(
   place: Place,
   objects: readonly ListedSegment[],
-  others: readonly ListedSegment[],
+  segmentsDefiningHours: readonly ListedSegment[],
 ): Promise<readonly string[]> {
-  const hours = new Set(others.map(({ id }) => getIdHourPrefix(id)));
-  const joinedObjects = objects.filter(({ id }) => isMergedObjectId(id) && hours.has(getIdHourPrefix(id)));
-  const segmentLists = await mapConcurrently(joinedObjects, LIMITS.atOnce, (object) =>
+  const hourPrefixes = new Set(segmentsDefiningHours.map(({ id }) => getIdHourPrefix(id)));
+  const mergedObjects = objects.filter(
+    ({ id }) => isMergedObjectId(id) && hourPrefixes.has(getIdHourPrefix(id)),
+  );
+  const segmentLists = await mapConcurrently(mergedObjects, LIMITS.atOnce, (object) =>
     listSegmentsInObject(place, object),
   );
   return segmentLists.flat().map(({ id }) => id);
@@ -237,7 +241,7 @@ async function listSegmentIdsInMergedObjects(
 export async function findChangeLogCopyStart(
   source: Storage,
   snapshots: readonly string[],
-): Promise<{ readonly modified: number; readonly id: number } | undefined> {
+): Promise<{ readonly modifiedAfterMs: number; readonly minIdTimeMs: number } | undefined> {
   const snapshotTimes = snapshots
     .filter((id) => !isBackdatedId(id))
     .sort()
@@ -245,7 +249,7 @@ export async function findChangeLogCopyStart(
   if (snapshotTimes.length === 0) return undefined;
   const now = await source.now().catch(() => new Date());
   return {
-    modified: findChangeLogRetentionStart(snapshotTimes, +now - KEEP_CHANGE_LOG_MS),
-    id: +snapshotTimes[0]! - SKEW_MS,
+    modifiedAfterMs: findChangeLogRetentionStart(snapshotTimes, +now - KEEP_CHANGE_LOG_MS),
+    minIdTimeMs: +snapshotTimes[0]! - SKEW_MS,
   };
 }

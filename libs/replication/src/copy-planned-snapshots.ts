@@ -2,7 +2,7 @@ import {
   type PruneWaitOptions,
   renewRootCopyAndIdleFlags,
   KlosetStoreError,
-  listObjectsAfterCommit,
+  waitForPrunesAndListObjects,
   type NeededObject,
   type Store,
 } from '@etcd-kloset/kloset';
@@ -46,7 +46,7 @@ interface CopiedSnapshots {
 export async function copyPlannedSnapshots(
   from: Store,
   to: Store,
-  { cluster, missing, listing }: CopyPlan,
+  { cluster, missing: missingSnapshotIds, listing }: CopyPlan,
   { signal, onCopied, onSnapshot, warn }: PlannedCopyOptions = {},
 ): Promise<CopiedSnapshots> {
   try {
@@ -59,18 +59,18 @@ export async function copyPlannedSnapshots(
     const copiedSnapshots = new Map<string, Date>();
     const failedCopies: FailedCopy[] = [];
     const reportCopiedBytes = (bytes: number): void => onCopied?.(bytes);
-    if (missing.length > 0) {
+    if (missingSnapshotIds.length > 0) {
       await renewRootCopyAndIdleFlags(targetCluster, listing);
       await copyClusterConfigObjects(source, target, cluster, listing.configs, warn);
     }
     const lossMarkers = await readLossMarkers(source, cluster);
     // List the target again, because the plan may be hours old.
     let targetListing = await listTargetObjects(target, cluster, lossMarkers, waitOptions);
-    for (const snapshot of missing) {
+    for (const snapshot of missingSnapshotIds) {
       try {
         const record = await readEncryptedRecord(source, cluster, snapshot);
         const snapshotLocation = { cluster, snapshot };
-        const protection = await findAndProtectRequiredObjects(
+        const listingWithRequiredObjects = await findAndProtectRequiredObjects(
           source,
           target,
           snapshotLocation,
@@ -79,8 +79,8 @@ export async function copyPlannedSnapshots(
           targetListing,
           waitOptions,
         );
-        targetListing = protection;
-        const { needed: neededObjects, targetObjects, since } = protection;
+        targetListing = listingWithRequiredObjects;
+        const { needed: neededObjects, targetObjects, since: listedAt } = listingWithRequiredObjects;
         const lostObjects = await copyRequiredObjects(
           source,
           target,
@@ -94,7 +94,7 @@ export async function copyPlannedSnapshots(
         if (!snapshotIdsInTarget.has(snapshot)) reportCopiedBytes(record.bytes.length);
         for (const neededObject of neededObjects.needs)
           if (!lostObjects.has(neededObject)) requiredObjects.set(neededObject.digest, neededObject);
-        copiedSnapshots.set(snapshot, since);
+        copiedSnapshots.set(snapshot, listedAt);
         onSnapshot?.(snapshot);
       } catch (error) {
         rethrowUnlessSnapshotError(error);
@@ -109,8 +109,8 @@ export async function copyPlannedSnapshots(
         [...requiredObjects.values()],
         waitOptions,
       );
-    const isNew = (snapshot: string): boolean => !snapshotIdsInTarget.has(snapshot);
-    warnIfForgottenInTarget(to, listing, ids.filter(isNew), warn);
+    const isNewInTarget = (snapshot: string): boolean => !snapshotIdsInTarget.has(snapshot);
+    warnIfForgottenInTarget(to, listing, ids.filter(isNewInTarget), warn);
     return { copied: ids, failed: failedCopies };
   } catch (error) {
     throw preferAbortReason(error, signal);
@@ -124,7 +124,7 @@ async function requireCopiedObjectsInTarget(
   needed: readonly NeededObject[],
   options: PruneWaitOptions,
 ): Promise<void> {
-  const { chunks, tables, snapshots } = await listObjectsAfterCommit(target, copied, options);
+  const { chunks, tables, snapshots } = await waitForPrunesAndListObjects(target, copied, options);
   const listedObjects = { chunk: chunks, table: tables } as const;
   const lostObjects = [
     ...[...copied.keys()]

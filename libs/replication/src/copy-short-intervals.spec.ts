@@ -48,7 +48,7 @@ async function writeChangeLog(source: Cluster): Promise<SegmentWriter> {
       },
       clock.now,
     );
-    await writer.settle();
+    await writer.waitForBackgroundUploads();
   }
   return writer;
 }

@@ -13,7 +13,7 @@ import {
   bindStorageMethods,
   CONFIG,
   Crash,
-  faultyStorage,
+  createCrashingStorage,
   makeTestStore,
   putSnapshot,
   type PutSnapshot,
@@ -219,7 +219,7 @@ async function emptyTarget(): Promise<void> {
 }
 
 async function crashAt(at: number, when: 'before' | 'after') {
-  const { storage, requests } = faultyStorage(stores.to.storage, at, when);
+  const { storage, requests } = createCrashingStorage(stores.to.storage, at, when);
   const outcome = await copy(first, { ...stores.to, storage }).catch((error: unknown) => error);
   return { outcome, requests };
 }

@@ -92,7 +92,7 @@ async function copyObjectsAndRecord(
   const waitOptions = { signal, onWait: warn };
   const targetListing = await listTargetObjects(to, cluster, lossMarkers, waitOptions);
   const {
-    since,
+    since: listedAt,
     targetObjects,
     needed: requiredObjects,
   } = await findAndProtectRequiredObjects(
@@ -132,14 +132,14 @@ async function copyObjectsAndRecord(
   const objectsExpectedInTarget = neededObjects.filter((need) => !lostObjects.has(need));
   if (totals.objects > 0) {
     await requireRecordAndObjectsStored(target, snapshot, objectsExpectedInTarget, {
-      since,
+      since: listedAt,
       again: RETRY_ADVICE,
       ...waitOptions,
     });
     if (!isInTarget) warnIfForgottenInTarget(to, listing, [snapshot], warn);
   }
   const presentCount = objectsExpectedInTarget.length + 1 - totals.objects;
-  const selection = { cluster, snapshots: [...listing.snapshots, snapshot] };
-  await copyChangeLog(from, to, selection, { signal, warn, onCopied: reportCopiedBytes });
+  const changeLogScope = { cluster, snapshots: [...listing.snapshots, snapshot] };
+  await copyChangeLog(from, to, changeLogScope, { signal, warn, onCopied: reportCopiedBytes });
   return { ...totals, present: presentCount };
 }

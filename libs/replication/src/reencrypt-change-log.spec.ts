@@ -31,10 +31,10 @@ describe('the change log in a store with other keys', () => {
     const keys = { store: ring.store, cluster: folder };
     const name = chunkName(folder, digest);
     const opened = openChunk(chunk, (epoch) => ring.dataPrivateKey(epoch), keys, name);
-    const rows = decodeRowsPayload(opened.index(), opened.values());
+    const rows = decodeRowsPayload(opened.decryptIndex(), opened.decryptValues());
     const plain = Array.from({ length: rows.count }, (_, row) => {
-      const bytes = Buffer.alloc(rows.size(row));
-      rows.write(row, bytes, 0);
+      const bytes = Buffer.alloc(rows.boltRowSize(row));
+      rows.writeBoltRow(row, bytes, 0);
       return bytes.toString('base64');
     });
     return { ...head, plain, hasLast: last !== undefined };

@@ -51,7 +51,7 @@ export async function reencryptChangeLog(
     const targetIds = new Set((await listSegments(target)).map(({ id }) => id));
     const segmentsWithCorruptRows: StoredSegment[] = [];
     const copySegment = async (segmentHeader: StoredSegment): Promise<void> => {
-      if (+segmentHeader.arrived <= copyStart.modified || targetIds.has(segmentHeader.id)) return;
+      if (+segmentHeader.arrived <= copyStart.modifiedAfterMs || targetIds.has(segmentHeader.id)) return;
       targetIds.add(segmentHeader.id);
       const chunk = await ignoreObjectError(readSegmentChunk(source, segmentHeader, signal), signal);
       if (chunk === undefined) {
@@ -72,7 +72,7 @@ export async function reencryptChangeLog(
       if (!dryRun) onCopied?.(chunk.length);
     };
     await forEachConcurrently(
-      readSegmentHeaders(source, new Date(copyStart.id), signal, ({ id, reason }) =>
+      readSegmentHeaders(source, new Date(copyStart.minIdTimeMs), signal, ({ id, reason }) =>
         reason === 'corrupt'
           ? reportCorruption(id)
           : warn?.(`part of the change log was not copied: ${id} was written with a revoked key`),
@@ -103,18 +103,18 @@ function decryptSegmentRows(
   { digest }: StoredSegment,
   chunk: Uint8Array,
 ): Parameters<typeof putSegment>[2] {
-  const keys = { store: ring.store, cluster };
+  const storeAndClusterIds = { store: ring.store, cluster };
   const openedChunk = openChunk(
     chunk,
     (epoch) => ring.dataPrivateKey(epoch),
-    keys,
+    storeAndClusterIds,
     chunkName(cluster, digest),
   );
-  const rows: DecodedRows = decodeRowsPayload(openedChunk.index(), openedChunk.values());
-  const lengths = Uint32Array.from({ length: rows.count }, (_, row) => rows.size(row));
+  const rows: DecodedRows = decodeRowsPayload(openedChunk.decryptIndex(), openedChunk.decryptValues());
+  const lengths = Uint32Array.from({ length: rows.count }, (_, row) => rows.boltRowSize(row));
   const bytes = Buffer.alloc(lengths.reduce((sum, length) => sum + length, 0));
-  let end = 0;
-  for (let row = 0; row < rows.count; row++) end = rows.write(row, bytes, end);
+  let writeOffset = 0;
+  for (let row = 0; row < rows.count; row++) writeOffset = rows.writeBoltRow(row, bytes, writeOffset);
   const tombstones = Uint8Array.from({ length: rows.count }, (_, row) => Number(rows.isTombstone(row)));
   return { bytes, lengths, tombstones };
 }

@@ -14,7 +14,7 @@ await describeWith(requireEtcd('3.5'), 'a re-encrypted copy of an incremental sn
   afterAll(() => Promise.all([etcd.stop(), source.remove(), target.remove()]));
 
   it('is a verified full snapshot with the same content', async () => {
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     const backUp = () =>
       backupCluster({
         store: source.cluster.store,

@@ -68,7 +68,7 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
       options,
       snapshot,
       threads,
-      ring.idKey(cluster.id, ring.epoch),
+      ring.rowHashKey(cluster.id, ring.epoch),
     );
     intake = ingestedSnapshot;
     const sink = createLocalSink(cluster, threads);
@@ -86,8 +86,8 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
         revisionAtLeast: source.revision,
         labels: source.labels,
       },
-      prove: (rows) => Promise.resolve(verifyAndTransferProofToCopy(source, rows)),
-      opaqueVerdict: () => verifyAndTransferProofToCopy(source, undefined),
+      verifyRows: (rows) => Promise.resolve(verifyAndTransferProofToCopy(source, rows)),
+      buildOpaqueVerdict: () => verifyAndTransferProofToCopy(source, undefined),
       isAlreadyCompared: true,
       warnings,
       attachments,
@@ -110,7 +110,7 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
       warnings: [...new Set([...source.warnings, ...draft.summary.warnings])],
       copiedFrom,
     };
-    return await commitDraft(cluster, { ...draft, summary }, (sequence) => sink.storedOf(sequence), {
+    return await commitDraft(cluster, { ...draft, summary }, (sequence) => sink.findStoredChunk(sequence), {
       ...options,
       loadTable,
     });

@@ -1,4 +1,4 @@
-import { chunkName, markerName, putMarker, type Store } from '@etcd-kloset/kloset';
+import { chunkName, markerName, putMarkerUnlessValidExists, type Store } from '@etcd-kloset/kloset';
 import { StorageError } from '@etcd-kloset/storage';
 import { bindStorageMethods, putSnapshot, type PutSnapshot } from '@etcd-kloset/snapshot-io/testing';
 import { makeCopiedStores, readAllObjects, type CopiedStores } from './spec-support/copied-stores.ts';
@@ -69,15 +69,16 @@ async function replace(store: Store): Promise<void> {
     firstSub: 0,
     held: 'Bw==',
   };
-  await putMarker({ ...stores.test.cluster, store }, 'replaced', lost, says, now);
+  await putMarkerUnlessValidExists({ ...stores.test.cluster, store }, 'replaced', lost, says, now);
 }
 
 /** Simulates a repair that finds no replacement for the lost chunk. */
 async function giveUp(store: Store, { isPlain = true } = {}): Promise<void> {
   const cluster = { ...stores.test.cluster, store };
-  if (isPlain) await putMarker(cluster, 'replaced', lost, { kind: 'nothing' }, now);
+  if (isPlain) await putMarkerUnlessValidExists(cluster, 'replaced', lost, { kind: 'nothing' }, now);
   const says = { objects: [lost], rows: 5, ofRows: 9, buckets: false, files: [], keys: 0 };
-  for (const { id } of [first, second]) await putMarker(cluster, 'incomplete', id, says, now);
+  for (const { id } of [first, second])
+    await putMarkerUnlessValidExists(cluster, 'incomplete', id, says, now);
 }
 
 describe('a copy from a repaired store', () => {
@@ -167,7 +168,7 @@ describe('a copy to a repaired store', () => {
     const [, chunk, , table] = first.needs.map(({ digest, size }) => ({ digest, size }));
     const whole = { kind: 'chunk', chunk, table, rows: 5, plainBytes: 9, firstMain: 1, firstSub: 0 };
     await stores.from.storage.delete(markerName(clusterId(), 'replaced', lost));
-    await putMarker(stores.test.cluster, 'replaced', lost, whole, now);
+    await putMarkerUnlessValidExists(stores.test.cluster, 'replaced', lost, whole, now);
     await copy(first);
     const marker = markerName(clusterId(), 'replaced', lost);
     expect(await stores.to.storage.get(marker)).toEqual(await stores.from.storage.get(marker));

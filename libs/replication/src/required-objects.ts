@@ -60,7 +60,7 @@ interface RequiredObjects {
    * Whether the snapshot is incomplete in the source, and only a key could tell whether the target has the
    * lost data.
    */
-  readonly isDoubtful: boolean;
+  readonly mayBeIncompleteInTarget: boolean;
 }
 
 /**
@@ -76,7 +76,7 @@ export async function findRequiredObjects(
   lossMarkers: LossMarkers,
   targetObjects: TargetObjects,
 ): Promise<RequiredObjects> {
-  await targetObjects.look(needs);
+  await targetObjects.verifySuspectObjects(needs);
   const { markers, snapshots } = targetObjects.listing;
   const isIncomplete = lossMarkers.incomplete.has(snapshot);
   const replacedDigests = new Set(lossMarkers.replaced);
@@ -84,7 +84,7 @@ export async function findRequiredObjects(
     isIncomplete && !snapshots.includes(snapshot) && !needs.some(({ digest }) => replacedDigests.has(digest));
   const missingObjects = needs.filter((need) => !targetObjects.has(need));
   if (missingObjects.length === 0)
-    return { needs, replaced: [], isDispensable: () => false, isDoubtful: mayBeIncompleteInTarget };
+    return { needs, replaced: [], isDispensable: () => false, mayBeIncompleteInTarget };
 
   const source = { store: from, id: cluster };
   const replacements = await readUnverifiedReplacements(source, undefined, {
@@ -118,7 +118,7 @@ export async function findRequiredObjects(
     ...applyReplacementsToNeededObjects(remainingNeeds, replacements),
     isDispensable: ({ digest }) => isIncomplete || targetReplacements.has(digest),
     // The target's replacement lacks rows too, so the marker is needed even if no object is copied.
-    isDoubtful:
+    mayBeIncompleteInTarget:
       mayBeIncompleteInTarget ||
       (isIncomplete && !snapshots.includes(snapshot) && remainingNeeds.length < needs.length),
   };
@@ -198,7 +198,7 @@ export async function copyRequiredObjects(
   from: Store,
   to: Store,
   { cluster, snapshot }: { readonly cluster: string; readonly snapshot: string },
-  { needs, replaced, isDispensable, isDoubtful: mayBeIncompleteInTarget }: RequiredObjects,
+  { needs, replaced, isDispensable, mayBeIncompleteInTarget }: RequiredObjects,
   lossMarkers: LossMarkers,
   targetObjects: TargetObjects,
   onCopied: (bytes: number) => void,

@@ -20,7 +20,7 @@ export interface TargetObjects {
    * Call this before `has`. It reads each needed object that either store has marked as lost, to see if it is
    * intact.
    */
-  look(needs: readonly NeededObject[]): Promise<void>;
+  verifySuspectObjects(needs: readonly NeededObject[]): Promise<void>;
   /**
    * @throws SnapshotOperationError `copy.target-damaged` if the object has the wrong size and is not marked as lost
    */
@@ -30,7 +30,7 @@ export interface TargetObjects {
    * is refused
    */
   deleteIfCorrupt(need: NeededObject): Promise<boolean>;
-  added(need: NeededObject): void;
+  recordCopiedObject(need: NeededObject): void;
 }
 
 const CHECK_LIMITS = { atOnce: 4 };
@@ -48,7 +48,7 @@ export function createTargetObjectIndex(
   const isDamagedByDigest = new Map<string, boolean>();
   return {
     listing,
-    async look(needs) {
+    async verifySuspectObjects(needs) {
       const uncheckedObjects = needs.filter(
         ({ kind, digest }) =>
           digestsToCheck.has(digest) && sizes[kind].has(digest) && !isDamagedByDigest.has(digest),
@@ -81,7 +81,7 @@ export function createTargetObjectIndex(
         return false;
       }
     },
-    added({ kind, digest, size }) {
+    recordCopiedObject({ kind, digest, size }) {
       sizes[kind].set(digest, size);
       isDamagedByDigest.delete(digest);
       digestsToCheck.delete(digest);
@@ -137,7 +137,7 @@ export async function copyObjects(
     // Another process may have stored it in the meantime. That is fine: the name is its digest, and the final
     // listing checks its size.
     await putObject(to, name, bytes);
-    targetObjects.added(need);
+    targetObjects.recordCopiedObject(need);
     onCopied(need.size);
   });
   return lostObjects;

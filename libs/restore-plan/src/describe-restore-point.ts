@@ -1,5 +1,5 @@
 import { type NewestWrite, type RevisionAtTime, type TargetTime } from '@etcd-kloset/catalog';
-import { formatCount, formatTime, plural } from '@etcd-kloset/errors';
+import { formatCount, formatTime, formatCountWithNoun } from '@etcd-kloset/errors';
 import { type OpenedSnapshot, type Verification } from '@etcd-kloset/snapshot-io';
 
 const VERIFICATION_LABELS = {
@@ -15,20 +15,22 @@ export function formatRestorePoint(plan: {
   readonly verification: Verification;
 }): string {
   const { snapshot, time, verification } = plan;
-  const writtenAt = time === undefined ? '' : ` of ${formatTime(time.toISOString())}`;
-  return `revision ${formatCount(snapshot.summary.revision)}${writtenAt}, ${VERIFICATION_LABELS[verification.status]}`;
+  const timeSuffix = time === undefined ? '' : ` of ${formatTime(time.toISOString())}`;
+  return `revision ${formatCount(snapshot.summary.revision)}${timeSuffix}, ${VERIFICATION_LABELS[verification.status]}`;
 }
 
 /** Says which revision a requested time has resolved to. */
 export function describeRevisionAtTime(
   time: TargetTime,
-  { revision, written, next }: RevisionAtTime,
+  { revision, written: writeTime, next: nextWriteStoredAt }: RevisionAtTime,
 ): string {
-  const state = `revision ${formatCount(revision)}, written ${formatTime(written.toISOString())}`;
-  if (time === 'now') return `the newest stored write is ${state}`;
+  const revisionText = `revision ${formatCount(revision)}, written ${formatTime(writeTime.toISOString())}`;
+  if (time === 'now') return `the newest stored write is ${revisionText}`;
   const nextWriteSuffix =
-    next === undefined ? '' : `; the next write was stored by ${formatTime(next.toISOString())}`;
-  return `at ${formatTime(time.toISOString())} the cluster was at ${state}${nextWriteSuffix}`;
+    nextWriteStoredAt === undefined
+      ? ''
+      : `; the next write was stored by ${formatTime(nextWriteStoredAt.toISOString())}`;
+  return `at ${formatTime(time.toISOString())} the cluster was at ${revisionText}${nextWriteSuffix}`;
 }
 
 /** The warning for a snapshot that is used without the change log after it. */
@@ -43,7 +45,7 @@ export function describeNewerWrites(newest: NewestWrite, isCommandLine = true): 
 /** The warning for a store whose newest backups are hidden by delete markers. */
 export function describeDeletedBackups(count: number): string {
   return (
-    `someone has deleted newer backups of this cluster (${plural(count, 'object')}), but the bucket still has their older versions: ` +
+    `someone has deleted newer backups of this cluster (${formatCountWithNoun(count, 'object')}), but the bucket still has their older versions: ` +
     'to include their writes, first run `check` with --undelete'
   );
 }

@@ -40,8 +40,8 @@ export async function openNamedSnapshot(
   purpose: SnapshotUse = 'restore',
 ): Promise<OpenedSnapshot> {
   const foundSnapshot = await findNamedSnapshot(store, ring, reference, clusterName);
-  const { cluster, id, doubt } = foundSnapshot;
-  if (doubt !== undefined) warn(doubt);
+  const { cluster, id, doubt: selectionWarning } = foundSnapshot;
+  if (selectionWarning !== undefined) warn(selectionWarning);
   let snapshot: OpenedSnapshot;
   try {
     snapshot = { cluster, ...(await readSnapshotWithRepairs(foundSnapshot, purpose !== 'restore')) };
@@ -50,12 +50,12 @@ export async function openNamedSnapshot(
     const olderId = await findNewestReadableOlderSnapshot(cluster, id, (each) =>
       openSnapshot(store, ring, each, clusterName),
     );
-    const alternative =
+    const olderSnapshotAdvice =
       olderId === undefined
         ? 'This cluster has no older snapshot that can be read.'
         : `The newest older snapshot that can be read is ${olderId}: use that id instead.`;
     throw new KlosetStoreError(error.code, `the record of snapshot ${id} cannot be read: ${error.message}`, {
-      advice: `${alternative} \`etcd-kloset check\` shows what else is damaged.`,
+      advice: `${olderSnapshotAdvice} \`etcd-kloset check\` shows what else is damaged.`,
       context: { ...error.context, snapshot: id },
       cause: error,
     });

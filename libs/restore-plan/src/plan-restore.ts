@@ -9,15 +9,15 @@ import {
   type AuthenticationPlan,
   type AuthenticationRequest,
   describeVerification,
-  encryptionNotes,
+  listEncryptionKeyNotes,
   type GuessedLease,
   formatLeaseWarning,
   planAuthentication,
-  prepareRowsAndLeases,
+  verifyAndPrepareRowsAndLeases,
   readAlarmsAndAuthState,
   requireNoHashMismatch,
   listRestorePointNotes,
-  restoreWarnings,
+  listRestoreWarnings,
   type StoredState,
 } from '@etcd-kloset/restore';
 import { planRevisionBump, type RevisionBump, type RevisionBumpChoices } from './plan-revision-bump.ts';
@@ -76,19 +76,19 @@ export async function planRestore(
     throw isDownload && isObjectError(error) ? incompleteSnapshotError(summary.id, error) : error;
   });
   const bump = await planRevisionBump(state, choices, signal);
-  const { snapshot, guessedLeases, verification } = await prepareRowsAndLeases(state, signal);
-  // `restoreWarnings` covers the verification of a snapshot that is restored without the change log.
+  const { snapshot, guessedLeases, verification } = await verifyAndPrepareRowsAndLeases(state, signal);
+  // `listRestoreWarnings` covers the verification of a snapshot that is restored without the change log.
   const isChangeLogReplayed = state.verify !== undefined;
   if (isDownload && isChangeLogReplayed) requireNoHashMismatch(verification, summary.revision);
-  const baseState = await readAlarmsAndAuthState(state);
+  const alarmsAndAuthState = await readAlarmsAndAuthState(state);
   // A tenant's restore writes only keys into a running etcd, so the snapshot's alarms do not apply.
-  const alarms = hasOwnUsers && prefix !== undefined ? [] : baseState.alarms;
+  const alarms = hasOwnUsers && prefix !== undefined ? [] : alarmsAndAuthState.alarms;
   return {
     ...point,
     ...bump,
     snapshot: { ...snapshot, verify: undefined },
     verification,
-    baseState,
+    baseState: alarmsAndAuthState,
     authentication: choices.authentication && (await planAuthentication(point.base, choices.authentication)),
     guessedLeases,
     warnings: [
@@ -97,14 +97,14 @@ export async function planRestore(
       ...(isChangeLogReplayed && verification.status !== 'verified'
         ? [describeVerification(verification, summary.revision)]
         : []),
-      ...restoreWarnings(state, { alarms, authEnabled: baseState.authEnabled && !hasOwnUsers }),
+      ...listRestoreWarnings(state, { alarms, authEnabled: alarmsAndAuthState.authEnabled && !hasOwnUsers }),
       ...(guessedLeases.length === 0 ? [] : [formatLeaseWarning(guessedLeases)]),
       ...bump.warnings,
     ],
     notes: [
       ...point.notes,
       ...(hasOwnUsers ? [] : listRestorePointNotes(state)),
-      ...encryptionNotes(summary),
+      ...listEncryptionKeyNotes(summary),
     ],
   };
 }
@@ -122,7 +122,7 @@ function incompleteSnapshotError(id: string, cause: Error): KlosetStoreError {
 }
 
 /** Returns those warnings and notes of {@link planRestore} that need no owner key. */
-export function previewRestore(point: SelectedPoint): Pick<RestorePlan, 'warnings' | 'notes'> {
+export function previewRestoreNotices(point: SelectedPoint): Pick<RestorePlan, 'warnings' | 'notes'> {
   const { base } = point;
   const { summary } = base;
   const { revision = summary.revision } = point;
@@ -131,12 +131,12 @@ export function previewRestore(point: SelectedPoint): Pick<RestorePlan, 'warning
     warnings: [
       ...point.warnings,
       ...listDamageWarningsForRevision(base, revision, point.damage),
-      ...restoreWarnings(base, { alarms: summary.etcd.alarms, authEnabled: false }),
+      ...listRestoreWarnings(base, { alarms: summary.etcd.alarms, authEnabled: false }),
     ],
     notes: [
       ...point.notes,
       ...listRestorePointNotes({ summary: { ...summary, revision }, original: originalSnapshot }),
-      ...encryptionNotes(summary),
+      ...listEncryptionKeyNotes(summary),
     ],
   };
 }

@@ -86,7 +86,7 @@ export async function selectRestorePoint(
       ? await resolveRestorePoint(openedStore, request, signal)
       : undefined;
   const warnings = [...(resolvedPoint?.warnings ?? [])];
-  const base = await openNamedSnapshot(
+  const baseSnapshot = await openNamedSnapshot(
     openedStore.store,
     openedStore.ring,
     resolvedPoint?.snapshot ?? reference,
@@ -94,15 +94,16 @@ export async function selectRestorePoint(
     (warning) => warnings.push(warning),
     request.allowIncomplete === true ? 'restore what is left' : 'restore',
   );
-  if (resolvedPoint === undefined) warnings.push(...(await listSnapshotWarnings({ ...base, isLatest })));
+  if (resolvedPoint === undefined)
+    warnings.push(...(await listSnapshotWarnings({ ...baseSnapshot, isLatest })));
   const wantsNewestState = time === 'now' || !isPointInTime;
   const deletedCount = isLatest
-    ? await countDeletedNewerBackups(base.cluster, base.summary.id, signal, wantsNewestState)
+    ? await countDeletedNewerBackups(baseSnapshot.cluster, baseSnapshot.summary.id, signal, wantsNewestState)
     : 0;
   if (deletedCount > 0) warnings.push(describeDeletedBackups(deletedCount));
   const { revision } = resolvedPoint ?? request;
   if (resolvedPoint === undefined && revision !== undefined) {
-    const namedPoint = { cluster: base.cluster, snapshot: base.summary.id, revision };
+    const namedPoint = { cluster: baseSnapshot.cluster, snapshot: baseSnapshot.summary.id, revision };
     await chooseAndConfirmRestorePoint(
       openedStore.store,
       undefined,
@@ -115,16 +116,19 @@ export async function selectRestorePoint(
       ? []
       : [describeRevisionAtTime(time, resolvedPoint.at)];
 
-  const listing = await listClusterObjects(base.cluster, signal);
+  const listing = await listClusterObjects(baseSnapshot.cluster, signal);
 
   let newerWrite: NewestWrite | undefined;
   if (request.ignoresNewerWrites !== true && time !== 'now') {
-    newerWrite = isPointInTime ? undefined : await findNewestWriteAfterSnapshot(base, signal);
+    newerWrite = isPointInTime ? undefined : await findNewestWriteAfterSnapshot(baseSnapshot, signal);
     if (newerWrite !== undefined) warnings.push(describeNewerWrites(newerWrite, request.isCommandLine));
     if (isPointInTime || !isLatest) {
       // Damage in a later snapshot must not keep an earlier one from being restored.
-      const newestWrite = await ignoreObjectError(findNewestWrite(base, listing, signal), signal);
-      if (newestWrite && newestWrite.revision > (newerWrite?.revision ?? revision ?? base.summary.revision)) {
+      const newestWrite = await ignoreObjectError(findNewestWrite(baseSnapshot, listing, signal), signal);
+      if (
+        newestWrite &&
+        newestWrite.revision > (newerWrite?.revision ?? revision ?? baseSnapshot.summary.revision)
+      ) {
         newerWrite = newestWrite;
         notes.push(describeOmittedWrites(newestWrite));
       }
@@ -133,16 +137,18 @@ export async function selectRestorePoint(
 
   let statePromise: Promise<OpenedSnapshot> | undefined;
   return {
-    base,
+    base: baseSnapshot,
     revision,
-    time: resolvedPoint?.at?.written ?? (await findWriteTime(base, revision, signal)),
+    time: resolvedPoint?.at?.written ?? (await findWriteTime(baseSnapshot, revision, signal)),
     newerWrite,
-    damage: await findSnapshotDamage(base, listing, signal),
+    damage: await findSnapshotDamage(baseSnapshot, listing, signal),
     warnings,
     notes,
     openState: () =>
       (statePromise ??=
-        revision === undefined ? Promise.resolve(base) : deriveSnapshotAtRevision(base, revision, signal)),
+        revision === undefined
+          ? Promise.resolve(baseSnapshot)
+          : deriveSnapshotAtRevision(baseSnapshot, revision, signal)),
   };
 }
 

@@ -1,4 +1,4 @@
-import { type OpenedSnapshot, shellCommand } from '@etcd-kloset/snapshot-io';
+import { type OpenedSnapshot, formatShellCommand } from '@etcd-kloset/snapshot-io';
 import { type InitialCluster } from './data-dir/initial-cluster.ts';
 import { buildEtcdutlRestoreArguments } from './data-dir/restore-to-data-dir.ts';
 import { resolveRevisionBump } from './data-dir/plan-data-dir.ts';
@@ -73,7 +73,7 @@ function formatMemberCommand(
   // etcd 3.4 has no etcdutl, and restores with etcdctl.
   const tool = /^3\.[0-4]\./.test(snapshot.summary.etcd.version ?? '') ? 'etcdctl' : 'etcdutl';
   const choices = { ...member, initialClusterToken: token, bumpRevision };
-  return shellCommand([tool, ...buildEtcdutlRestoreArguments(choices, file, DATA_DIR)]);
+  return formatShellCommand([tool, ...buildEtcdutlRestoreArguments(choices, file, DATA_DIR)]);
 }
 
 /** Returns the peer URLs of the voters by name, or undefined if any voter's name or URLs are unknown. */

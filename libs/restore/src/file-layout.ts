@@ -55,13 +55,13 @@ export async function planFileLayout(
   bumpRevision: number,
 ): Promise<FileLayout> {
   const { summary, map, keySubset, original, authRows } = snapshot;
-  const sequence = BigInt(summary.buckets.find(({ name }) => name === 'key')?.sequence ?? '0');
-  const sortedBuckets = [...otherBuckets, { name: KEY_BUCKET, sequence, rows: [] }].sort((a, b) =>
-    Buffer.compare(a.name, b.name),
+  const keyBucketSequence = BigInt(summary.buckets.find(({ name }) => name === 'key')?.sequence ?? '0');
+  const sortedBuckets = [...otherBuckets, { name: KEY_BUCKET, sequence: keyBucketSequence, rows: [] }].sort(
+    (a, b) => Buffer.compare(a.name, b.name),
   );
   const planner = new BoltPlanner({ pageSize: summary.pageSize });
   const originalStatusHash = new StatusHash();
-  const writtenHash = new StatusHash();
+  const restoredStatusHash = new StatusHash();
   const buckets: { name: Uint8Array; rows: readonly PlainBucketRow[] }[] = [];
   let originalRowCount = 0;
   let lastRevision = 0;
@@ -70,14 +70,14 @@ export async function planFileLayout(
     const { name } = bucket;
     let { rows } = bucket;
     planner.startBucket(name, bucket.sequence);
-    for (const status of [originalStatusHash, writtenHash]) status.addBucket(name);
+    for (const statusHasher of [originalStatusHash, restoredStatusHash]) statusHasher.addBucket(name);
     if (isKeyBucket(name)) {
       const plannedTotals = await tallyKeyRows(map.rowChunks, loadTable, planner);
       const originalTotals =
         original === undefined ? plannedTotals : await tallyKeyRows(original.map.rowChunks, loadTable);
       originalRowCount = originalTotals.count;
       originalStatusHash.addRowByCrc(originalTotals.crc, originalTotals.bytes);
-      writtenHash.addRowByCrc(plannedTotals.crc, plannedTotals.bytes);
+      restoredStatusHash.addRowByCrc(plannedTotals.crc, plannedTotals.bytes);
       lastRevision = plannedTotals.lastMain;
       // When restoring one prefix, start from at least the snapshot's revision. The last write may be outside the
       // prefix, but clients have seen its revision.
@@ -100,7 +100,7 @@ export async function planFileLayout(
     }
     for (const { key, value } of rows) {
       planner.addRow(key.length, value.length);
-      writtenHash.addRow(key, value);
+      restoredStatusHash.addRow(key, value);
     }
     buckets.push({ name, rows });
   }
@@ -118,7 +118,7 @@ export async function planFileLayout(
   return {
     plan: planner.finish(),
     buckets,
-    statusHash: writtenHash.value(),
+    statusHash: restoredStatusHash.value(),
     revision: Math.max(isComplete ? summary.revision : lastRevision, revisionAfterBump ?? 0),
   };
 }
@@ -143,16 +143,22 @@ async function tallyKeyRows(
 ): Promise<RowTotals> {
   const rowsHash = new StatusHash();
   const totals = { count: 0, bytes: 0, lastMain: 0 };
-  for await (const { count, main, tombstone, length, crc } of iterateLiveRows(chunks, loadTable)) {
+  for await (const {
+    count,
+    main: mainRevisions,
+    tombstone: tombstoneFlags,
+    length: rowSizes,
+    crc: rowCrcs,
+  } of iterateLiveRows(chunks, loadTable)) {
     for (let i = 0; i < count; i++) {
-      const keySize = tombstone[i] === 1 ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
-      const size = length[i]!;
+      const keySize = tombstoneFlags[i] === 1 ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
+      const size = rowSizes[i]!;
       if (size < keySize) throw rowMismatchError('of its rows', i);
       planner?.addRow(keySize, size - keySize);
-      rowsHash.addRowByCrc(crc[i]!, size);
+      rowsHash.addRowByCrc(rowCrcs[i]!, size);
       totals.bytes += size;
       totals.count++;
-      totals.lastMain = main[i]!;
+      totals.lastMain = mainRevisions[i]!;
     }
   }
   return { ...totals, crc: rowsHash.value() };

@@ -96,7 +96,7 @@ async function planFileFromRows(
 ): Promise<RestoredFile> {
   const { summary } = snapshot;
   // Start the hash now, so that its thread starts up while the layout is computed.
-  const digest = work.startDigest(summary.stream.bytes);
+  const fileHasher = work.startDigest(summary.stream.bytes);
   const openChunk = createChunkOpener(snapshot, work);
   const otherBuckets: PlainBucket[] = [];
   for (const { digest } of snapshot.map.bucketChunks) {
@@ -120,7 +120,7 @@ async function planFileFromRows(
   const { plan, buckets, statusHash, revision } = fileLayout;
 
   async function* generateFileParts(): AsyncGenerator<Buffer, RestoredDigest> {
-    const output = new DigestedParts(digest);
+    const output = new DigestedParts(fileHasher);
     const writer = new BoltWriter(plan, output.add, output.nextBuffer);
     for (const { name, rows } of buckets) {
       writer.startBucket(name);
@@ -134,11 +134,11 @@ async function planFileFromRows(
         );
         for await (const block of iterateLiveRows(map.rowChunks, loadTable)) {
           for (let i = 0; i < block.count; i++) {
-            const chunk = block.chunk[i]!;
-            const decodedChunk = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
+            const chunkIndex = block.chunk[i]!;
+            const decodedChunk = chunks.getIfDecoded(chunkIndex) ?? (await chunks.load(chunkIndex));
             if (!writeAndVerifyRow(writer, decodedChunk, block.index[i]!, block.length[i]!, block.crc[i]!))
-              throw rowMismatchError(map.rowChunks[chunk]!.digest, block.index[i]!);
-            chunks.markRowConsumed(chunk);
+              throw rowMismatchError(map.rowChunks[chunkIndex]!.digest, block.index[i]!);
+            chunks.markRowConsumed(chunkIndex);
             if (output.isFull) yield* output.drain();
           }
         }
@@ -150,7 +150,7 @@ async function planFileFromRows(
     }
     writer.finish();
     yield* output.drainAll();
-    const { trailer, sha256 } = await digest.finish();
+    const { trailer, sha256 } = await fileHasher.finish();
     yield Buffer.from(trailer);
     return { sha256 };
   }
@@ -206,11 +206,11 @@ function writeAndVerifyRow(
   size: number,
   crc: number,
 ): boolean {
-  if (row >= rows.count || rows.size(row) !== size) return false;
-  const keySize = rows.keySize(row);
+  if (row >= rows.count || rows.boltRowSize(row) !== size) return false;
+  const keySize = rows.revisionKeySize(row);
   let isVerified = false;
   writer.writeRowInPlace(keySize, size - keySize, (output, at) => {
-    rows.write(row, output, at);
+    rows.writeBoltRow(row, output, at);
     isVerified = crc32c(output.subarray(at, at + size)) === crc;
   });
   return isVerified;
@@ -219,7 +219,7 @@ function writeAndVerifyRow(
 function planOpaqueFile(snapshot: OpenedSnapshot, work: ChunkWork, loadTable: LoadTable): RestoredFile {
   const { summary, map } = snapshot;
   async function* generateFileParts(): AsyncGenerator<Buffer, RestoredDigest> {
-    const digest = createHash('sha256');
+    const fileHasher = createHash('sha256');
     const chunks = new RowChunks(map.rowChunks, createChunkOpener(snapshot, work), ({ index, values }) =>
       decodeBlocksPayload(index, values),
     );
@@ -238,17 +238,17 @@ function planOpaqueFile(snapshot: OpenedSnapshot, work: ChunkWork, loadTable: Lo
           throw rowMismatchError(map.rowChunks[chunk]!.digest, row);
         }
         const bytes = Buffer.from(decodedRow.bytes);
-        digest.update(bytes);
+        fileHasher.update(bytes);
         position += bytes.length;
         chunks.markRowConsumed(chunk);
         yield bytes;
       }
     }
-    const sha256 = digest.copy().digest('hex');
+    const sha256 = fileHasher.copy().digest('hex');
     if (sha256 !== summary.stream.sha256) {
       throw restoreMismatchError(summary.id, `its SHA-256 is ${sha256}, not ${summary.stream.sha256}`);
     }
-    return yield* emitTrailer(digest);
+    return yield* emitTrailer(fileHasher);
   }
   const { statusHash, revision } = summary;
   return {
@@ -262,10 +262,10 @@ function planOpaqueFile(snapshot: OpenedSnapshot, work: ChunkWork, loadTable: Lo
 }
 
 /** Yields the trailer: the SHA-256 of all preceding bytes. */
-function* emitTrailer(digest: Hash): Generator<Buffer, RestoredDigest> {
-  const trailer = digest.copy().digest();
+function* emitTrailer(fileHasher: Hash): Generator<Buffer, RestoredDigest> {
+  const trailer = fileHasher.copy().digest();
   yield trailer;
-  return { sha256: digest.update(trailer).digest('hex') };
+  return { sha256: fileHasher.update(trailer).digest('hex') };
 }
 
 /**
@@ -287,10 +287,10 @@ class DigestedParts {
 
   /** Adds the next part, which must be in a buffer from `nextBuffer`. */
   readonly add = (bytes: Uint8Array): void => {
-    const digestPromise = this.#digest.update(bytes as Uint8Array<ArrayBuffer>);
+    const hashedPartPromise = this.#digest.update(bytes as Uint8Array<ArrayBuffer>);
     // A failure is thrown later, when `drain` awaits this promise.
-    digestPromise.catch(() => undefined);
-    this.#digesting.push(digestPromise);
+    hashedPartPromise.catch(() => undefined);
+    this.#digesting.push(hashedPartPromise);
   };
 
   /** Whether the caller should drain parts with `drain` before it adds more. */

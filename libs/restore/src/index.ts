@@ -62,7 +62,7 @@ export {
   type LiveAuthState,
   readFileAuthState,
   readLiveAuthState,
-  withUsersOf,
+  withAuthFromSnapshot,
 } from './authentication/auth-state.ts';
 export {
   type AuthenticationPlan,
@@ -79,7 +79,7 @@ export { describeStore } from './instructions/describe-store.ts';
 export { formatRecoverySheet } from './instructions/recovery-sheet.ts';
 export {
   type RestorePointChoice,
-  restorePointArguments,
+  buildRestorePointArguments,
   buildStoreAndKeyArguments,
   type StoreDescription,
 } from './instructions/command-arguments.ts';
@@ -95,16 +95,16 @@ export {
   type RevisionRange,
   getRevisionRange,
 } from './opened-snapshot.ts';
-export { findLaterCompactRevision, prepareRowsAndLeases } from './rows-for-revision-or-prefix.ts';
+export { findLaterCompactRevision, verifyAndPrepareRowsAndLeases } from './rows-for-revision-or-prefix.ts';
 export {
   describeVerification,
   determineVerificationStatus,
   formatLeaseWarning,
   listRestorePointNotes,
-  encryptionNotes,
+  listEncryptionKeyNotes,
   listAttachmentNotes,
   requireNoHashMismatch,
-  restoreWarnings,
+  listRestoreWarnings,
   listAlarmAndAuthWarnings,
 } from './restore-notices.ts';
 export { requireOutputDoesNotExist, type RestoredTo, restoreToFile } from './restore-to-file.ts';
@@ -146,10 +146,10 @@ export {
   type ThawPlan,
   type WantedChunks,
 } from './thaw/thaw-plan.ts';
-export { type AskedThaw, requireThawable, thaw, waitUntilThawed } from './thaw/thaw.ts';
+export { type AskedThaw, requireThawable, requestThawForPlan, waitUntilThawed } from './thaw/thaw.ts';
 export {
   createPlaintextFolder,
-  removeLeftovers,
+  removeAbandonedTemporaryFiles,
   removeAbandonedPlaintextFolders,
   withPlaintextFolder,
 } from './temporary-plaintext.ts';

@@ -40,23 +40,23 @@ export interface LeaseRows {
 export class KeyLeases {
   readonly #snapshotRows: readonly PlainBucketRow[];
   readonly #recordedTtls: ReadonlyMap<bigint, number> | undefined;
-  readonly #inSnapshot: ReadonlySet<bigint>;
+  readonly #snapshotLeaseIds: ReadonlySet<bigint>;
   readonly #usedLeases = new Set<bigint>();
   /** For each key whose lease the snapshot does not have: that lease, and the key as text. */
-  readonly #missing = new KeyMap<readonly [lease: bigint, key: string]>();
+  readonly #missingLeaseByKey = new KeyMap<readonly [lease: bigint, key: string]>();
 
   /** @param recordedTtls the TTL in seconds that the change log recorded for each lease id */
   constructor(snapshotRows: readonly PlainBucketRow[], recordedTtls?: ReadonlyMap<bigint, number>) {
     this.#snapshotRows = snapshotRows;
     this.#recordedTtls = recordedTtls;
-    this.#inSnapshot = new Set(snapshotRows.map(({ key }) => decodeLeaseId(key)));
+    this.#snapshotLeaseIds = new Set(snapshotRows.map(({ key }) => decodeLeaseId(key)));
   }
 
   /** Must be called for each row, in revision order. */
   recordKeyLease(key: Uint8Array, lease: bigint): void {
     if (lease !== 0n) this.#usedLeases.add(lease);
-    if (lease === 0n || this.#inSnapshot.has(lease)) this.#missing.delete(key);
-    else this.#missing.set(key, [lease, Buffer.from(key).toString('latin1')]);
+    if (lease === 0n || this.#snapshotLeaseIds.has(lease)) this.#missingLeaseByKey.delete(key);
+    else this.#missingLeaseByKey.set(key, [lease, Buffer.from(key).toString('latin1')]);
   }
 
   /** @param onlyUsed leaves out the snapshot's leases that none of these keys used */
@@ -64,7 +64,7 @@ export class KeyLeases {
     const rows = this.#snapshotRows.filter(
       ({ key }) => !onlyUsed || this.#usedLeases.has(decodeLeaseId(key)),
     );
-    const missingByLease = Map.groupBy(this.#missing.values(), ([lease]) => lease);
+    const missingByLease = Map.groupBy(this.#missingLeaseByKey.values(), ([lease]) => lease);
     const guessedLeases: GuessedLease[] = [];
     for (const [lease, entries] of missingByLease) {
       const keys = entries.map(([, key]) => key);

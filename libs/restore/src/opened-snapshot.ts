@@ -57,8 +57,8 @@ export async function requireUnambiguousLatest({
   cluster,
   summary,
 }: Omit<OpenedSnapshot, 'map'>): Promise<void> {
-  const { id, insteadOf } = summary;
-  if (insteadOf === undefined) return;
+  const { id, insteadOf: otherSnapshotId } = summary;
+  if (otherSnapshotId === undefined) return;
   const loss = await findDataLoss(cluster, summary);
   if (loss !== undefined) {
     throw new KlosetStoreError(
@@ -66,25 +66,25 @@ export async function requireUnambiguousLatest({
       `${loss.message}. Snapshot ${id} was taken after the loss`,
       {
         advice: loss.advice,
-        context: { snapshot: id, insteadOf, reason: 'data-loss' },
+        context: { snapshot: id, insteadOf: otherSnapshotId, reason: 'data-loss' },
       },
     );
   }
-  const otherSummary = await ignoreObjectError(readSummary(cluster, insteadOf));
-  const otherOrigin = otherSummary === undefined ? insteadOf : describeSnapshotOrigin(otherSummary);
+  const otherSummary = await ignoreObjectError(readSummary(cluster, otherSnapshotId));
+  const otherOrigin = otherSummary === undefined ? otherSnapshotId : describeSnapshotOrigin(otherSummary);
   if (summary.source === 'file' && summary.encoding === 'rows' && summary.rows.total === 0) {
     throw new KlosetStoreError(
       'snapshot.ambiguous',
       `the latest snapshot of ${summary.cluster}, ${id}, is an imported file without any keys. The last snapshot before it is ${otherOrigin}`,
       {
-        advice: `Name the snapshot that you mean: ${insteadOf} or ${id}.`,
-        context: { snapshot: id, insteadOf },
+        advice: `Name the snapshot that you mean: ${otherSnapshotId} or ${id}.`,
+        context: { snapshot: id, insteadOf: otherSnapshotId },
       },
     );
   }
   // If the latest snapshot has less than a tenth of the other's rows, the advice lists the other snapshot first.
-  const choices =
-    10 * summary.rows.total < (otherSummary?.rows.total ?? 0) ? [insteadOf, id] : [id, insteadOf];
+  const suggestedSnapshotIds =
+    10 * summary.rows.total < (otherSummary?.rows.total ?? 0) ? [otherSnapshotId, id] : [id, otherSnapshotId];
   // If the other snapshot is imported or unreadable, its source etcd is unknown, so the message also names data loss as
   // a possible cause.
   const message =
@@ -93,9 +93,9 @@ export async function requireUnambiguousLatest({
       : `${summary.cluster} may refer to two clusters, or etcd may have lost its data: the latest snapshot is ${describeSnapshotOrigin(summary)}, and it does not continue ${otherOrigin}`;
   throw new KlosetStoreError('snapshot.ambiguous', message, {
     advice:
-      `Name the snapshot that you mean: ${choices.join(' or ')}. If ${summary.cluster} was rebuilt, confirm that with \`etcd-kloset backup --new-cluster\`; ` +
+      `Name the snapshot that you mean: ${suggestedSnapshotIds.join(' or ')}. If ${summary.cluster} was rebuilt, confirm that with \`etcd-kloset backup --new-cluster\`; ` +
       'if another cluster was backed up by mistake, give that one a name of its own.',
-    context: { snapshot: id, insteadOf },
+    context: { snapshot: id, insteadOf: otherSnapshotId },
   });
 }
 
@@ -125,8 +125,8 @@ export function describeSnapshotOrigin({
   const members = etcd.members.map(({ name, id: memberId }) => name || memberId).join(', ');
   const originText =
     source === 'file' ? 'a file' : members === '' ? 'a cluster' : `the cluster of ${members}`;
-  const size = encoding === 'rows' ? `, ${rows.total} rows` : '';
-  return `${id} (${time.slice(0, 19)}Z, from ${originText}, revision ${revision}${size})`;
+  const rowCountSuffix = encoding === 'rows' ? `, ${rows.total} rows` : '';
+  return `${id} (${time.slice(0, 19)}Z, from ${originText}, revision ${revision}${rowCountSuffix})`;
 }
 
 /** The revisions whose state a snapshot holds. */
@@ -154,15 +154,15 @@ export function requireRevisionInSnapshot(summary: SnapshotSummary, revision: nu
   const { from, to } = getRevisionRange(summary);
   if (revision >= from && revision <= to) return;
   const { id, cluster, encoding } = summary;
-  const isBefore = revision < from;
+  const isBeforeRange = revision < from;
   const reason =
     encoding === 'opaque'
       ? 'its database could not be decoded, so only its last revision can be restored'
-      : isBefore
+      : isBeforeRange
         ? 'etcd had compacted it when the snapshot was taken'
         : 'the snapshot was taken before that revision';
   throw new SnapshotOperationError(
-    isBefore ? 'moment.compacted' : 'moment.ahead',
+    isBeforeRange ? 'moment.compacted' : 'moment.ahead',
     `snapshot ${id} does not hold revision ${revision}: ${reason}`,
     {
       advice:
@@ -246,13 +246,13 @@ async function replayForRestore(
   signal: AbortSignal | undefined,
 ): Promise<OpenedSnapshot> {
   const segments = await readSegmentsAfterSnapshot(snapshot.cluster, snapshot.summary, signal);
-  const { state, replayed } = await replayChangeLog(snapshot, revision, {
+  const { state, replayed: replayedSegments } = await replayChangeLog(snapshot, revision, {
     segments,
     maxHeldBytes: MAX_HELD_BYTES,
     signal,
   });
   let { compactRevision } = snapshot.summary;
-  for (const { compacted: [compactedAt, compactedUpTo] = [0, 0] } of replayed)
+  for (const { compacted: [compactedAt, compactedUpTo] = [0, 0] } of replayedSegments)
     if (compactedAt < revision)
       compactRevision = Math.max(compactRevision, Math.min(compactedAt, compactedUpTo));
   return {

@@ -1,5 +1,5 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { listAttachmentNotes, encryptionNotes, restoreWarnings } from './restore-notices.ts';
+import { listAttachmentNotes, listEncryptionKeyNotes, listRestoreWarnings } from './restore-notices.ts';
 
 const plain = {
   proof: 'proven',
@@ -12,9 +12,9 @@ const of = (fields: Partial<SnapshotSummary>) => ({ summary: { ...plain, ...fiel
 
 const nothing = { alarms: [], authEnabled: false };
 
-describe('restoreWarnings', () => {
+describe('listRestoreWarnings', () => {
   it('has no warning for a verified snapshot', () => {
-    expect(restoreWarnings(of({}), nothing)).toEqual([]);
+    expect(listRestoreWarnings(of({}), nothing)).toEqual([]);
   });
 
   it('names the alarms that are restored, and how to disarm them', () => {
@@ -22,29 +22,29 @@ describe('restoreWarnings', () => {
       { memberId: 'a1', alarm: 'NOSPACE' },
       { memberId: 'b2', alarm: 'CORRUPT' },
     ];
-    const warnings = restoreWarnings(of({}), { ...nothing, alarms });
+    const warnings = listRestoreWarnings(of({}), { ...nothing, alarms });
     expect(warnings).toHaveLength(2);
     expect(warnings[0]).toMatch(/NOSPACE of member a1.*etcdctl alarm disarm/);
     expect(warnings[1]).toMatch(
       /CORRUPT of member b2.*etcdctl alarm disarm.*an older one would only lose data/,
     );
-    expect(restoreWarnings(of({ proof: 'mismatch' }), { ...nothing, alarms }).at(-1)).toContain(
+    expect(listRestoreWarnings(of({ proof: 'mismatch' }), { ...nothing, alarms }).at(-1)).toContain(
       'Choose an older snapshot',
     );
   });
 
   it('warns about a snapshot of a corrupt cluster, and about an unverified one', () => {
-    expect(restoreWarnings(of({ proof: 'mismatch', proofReason: 'm2 differs' }), nothing)).toEqual([
+    expect(listRestoreWarnings(of({ proof: 'mismatch', proofReason: 'm2 differs' }), nothing)).toEqual([
       expect.stringContaining('m2 differs'),
     ]);
-    expect(restoreWarnings(of({ proof: 'unproven', proofReason: 'no quorum' }), nothing)).toEqual([
+    expect(listRestoreWarnings(of({ proof: 'unproven', proofReason: 'no quorum' }), nothing)).toEqual([
       expect.stringContaining('no quorum'),
     ]);
-    expect(restoreWarnings(of({ proof: 'unproven', source: 'file' }), nothing)).toEqual([]);
+    expect(listRestoreWarnings(of({ proof: 'unproven', source: 'file' }), nothing)).toEqual([]);
   });
 
   it('warns that old passwords are restored', () => {
-    expect(restoreWarnings(of({}), { ...nothing, authEnabled: true })).toEqual([
+    expect(listRestoreWarnings(of({}), { ...nothing, authEnabled: true })).toEqual([
       expect.stringContaining('passwords are restored'),
     ]);
   });
@@ -57,12 +57,12 @@ describe('restoreWarnings', () => {
   });
 });
 
-describe('encryptionNotes', () => {
+describe('listEncryptionKeyNotes', () => {
   it('names the provider, the key and the resources that it encrypts', () => {
     const encrypted = [{ provider: 'aescbc', key: 'key1', resources: ['secrets', 'configmaps'], values: 7 }];
-    expect(encryptionNotes({ kubernetes: { keys: 9, encrypted } })).toEqual([
+    expect(listEncryptionKeyNotes({ kubernetes: { keys: 9, encrypted } })).toEqual([
       expect.stringMatching(/7 values of secrets, configmaps.*aescbc, key key1/),
     ]);
-    expect(encryptionNotes({ kubernetes: undefined })).toEqual([]);
+    expect(listEncryptionKeyNotes({ kubernetes: undefined })).toEqual([]);
   });
 });

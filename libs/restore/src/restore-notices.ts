@@ -8,7 +8,7 @@ import { type StoredAlarm, type StoredState } from './data-dir/read-members-and-
  *
  * @param state the alarms and authentication setting in the snapshot; see `readAlarmsAndAuthState`
  */
-export function restoreWarnings(
+export function listRestoreWarnings(
   { summary, loss }: Pick<OpenedSnapshot, 'summary' | 'loss'>,
   state: Pick<StoredState, 'alarms' | 'authEnabled'>,
 ): string[] {
@@ -57,7 +57,7 @@ export function formatLeaseWarning(leases: readonly GuessedLease[]): string {
   const leasedKeys = leases.flatMap(({ id, ttlSeconds, keys }) =>
     keys.map((key) => ({ id, ttlSeconds, key })),
   );
-  const namedKeys = leasedKeys
+  const shownKeyDescriptions = leasedKeys
     .sort((a, b) => Number(a.key.includes('/events/')) - Number(b.key.includes('/events/')))
     .slice(0, MAX_KEYS_NAMED)
     .map(
@@ -65,9 +65,11 @@ export function formatLeaseWarning(leases: readonly GuessedLease[]): string {
         `${JSON.stringify(Buffer.from(key, 'latin1').toString())} (lease ${id}, ${ttlSeconds} s)`,
     );
   const remainderText =
-    leasedKeys.length > namedKeys.length ? ` and ${leasedKeys.length - namedKeys.length} more` : '';
+    leasedKeys.length > shownKeyDescriptions.length
+      ? ` and ${leasedKeys.length - shownKeyDescriptions.length} more`
+      : '';
   return (
-    `the original TTL of ${leases.length === 1 ? '1 lease' : `${leases.length} leases`} is unknown, so these keys get a default TTL: ${namedKeys.join(', ')}${remainderText}. ` +
+    `the original TTL of ${leases.length === 1 ? '1 lease' : `${leases.length} leases`} is unknown, so these keys get a default TTL: ${shownKeyDescriptions.join(', ')}${remainderText}. ` +
     'etcd deletes them after that time unless a client renews the lease. To release a lock earlier, run `etcdctl lease revoke ID`'
   );
 }
@@ -115,10 +117,12 @@ export function requireNoHashMismatch(verification: Verification | undefined, re
  * Names the Kubernetes encryption keys that are needed to read the restored values, in one sentence for each
  * key.
  */
-export function encryptionNotes({ kubernetes }: Pick<OpenedSnapshot['summary'], 'kubernetes'>): string[] {
-  return (kubernetes?.encrypted ?? []).map(({ provider, key, resources, values }) => {
+export function listEncryptionKeyNotes({
+  kubernetes,
+}: Pick<OpenedSnapshot['summary'], 'kubernetes'>): string[] {
+  return (kubernetes?.encrypted ?? []).map(({ provider, key, resources, values: valueCount }) => {
     // A count of 0 means that the values were not counted.
-    const countText = values === 0 ? 'values' : values === 1 ? '1 value' : `${values} values`;
+    const countText = valueCount === 0 ? 'values' : valueCount === 1 ? '1 value' : `${valueCount} values`;
     return (
       `Kubernetes encrypted ${countText} of ${resources.join(', ')} itself (provider ${provider}, key ${key}): ` +
       'they cannot be read without the EncryptionConfiguration or the KMS that has this key'

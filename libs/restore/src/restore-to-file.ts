@@ -15,7 +15,11 @@ import { formatLeaseWarning, describeVerification, determineVerificationStatus }
 import { type FileOptions, planRestoredFile } from './generate-restored-file.ts';
 import { hasPreparedRowsAndLeases } from './rows-for-revision-or-prefix.ts';
 import { syncFolder } from './symlink-safe-folders.ts';
-import { hasTemporarySuffix, newTemporarySuffix, removeLeftovers } from './temporary-plaintext.ts';
+import {
+  hasTemporarySuffix,
+  newTemporarySuffix,
+  removeAbandonedTemporaryFiles,
+} from './temporary-plaintext.ts';
 
 export interface RestoredTo {
   readonly file: string;
@@ -69,7 +73,7 @@ async function writeRestoredFile(
   const isPartialFileName = (name: string): boolean =>
     (name.startsWith(`${path.basename(file)}.partial-`) && /-[0-9a-f]{8}$/.test(name)) ||
     (name.includes('.partial-') && hasTemporarySuffix(name));
-  await removeLeftovers(path.dirname(file), isPartialFileName, observer);
+  await removeAbandonedTemporaryFiles(path.dirname(file), isPartialFileName, observer);
   raiseMmapThreshold();
   const temporaryFile = `${file}.partial-${newTemporarySuffix()}`;
   let handle: FileHandle | undefined;
@@ -81,7 +85,7 @@ async function writeRestoredFile(
     if (restoredFile.guessedLeases.length > 0 && !hasPreparedRowsAndLeases(snapshot))
       observer.warn?.(formatLeaseWarning(restoredFile.guessedLeases));
     const verification = await determineVerificationStatus(snapshot);
-    // Report the verification only for a replayed state, because `restoreWarnings` already covers the proof of a plain snapshot.
+    // Report the verification only for a replayed state, because `listRestoreWarnings` already covers the proof of a plain snapshot.
     if (snapshot.verify !== undefined)
       (verification.status === 'verified' ? observer.note : observer.warn)?.(
         describeVerification(verification, snapshot.summary.revision),

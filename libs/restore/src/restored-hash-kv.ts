@@ -54,7 +54,7 @@ export async function computeExpectedHashKV(
 ): Promise<RestoredHashKV> {
   const { summary } = snapshot;
   if (summary.encoding === 'opaque') throw opaqueSnapshotError(summary.id);
-  const log = new RowLog({ openSpill: () => openAnonymousTempFile(tmpdir()) });
+  const log = new RowLog({ openSpillFile: () => openAnonymousTempFile(tmpdir()) });
   const threads = new WorkerThreads(2, 1);
   try {
     const seed = randomBytes(16);
@@ -92,7 +92,7 @@ async function appendSnapshotRowsToLog(
 ): Promise<number> {
   const { cluster, map } = snapshot;
   const yieldIfDue = createEventLoopYielder(signal);
-  const hashes = new RowChunks(
+  const keyHashesByChunk = new RowChunks(
     map.rowChunks,
     createChunkReader(snapshot, (chunk) => threads.hashKeys({ chunk, seed })),
     (openedChunk) => openedChunk.hashes,
@@ -102,7 +102,7 @@ async function appendSnapshotRowsToLog(
     await yieldIfDue();
     for (let i = 0; i < block.count; i++) {
       const chunk = block.chunk[i]!;
-      const chunkHashes = hashes.getIfDecoded(chunk) ?? (await hashes.load(chunk));
+      const chunkHashes = keyHashesByChunk.getIfDecoded(chunk) ?? (await keyHashesByChunk.load(chunk));
       if (block.index[i]! * 2 >= chunkHashes.length)
         throw rowMismatchError(map.rowChunks[chunk]!.digest, block.index[i]!);
       const { batch, index } = log.append();
@@ -114,7 +114,7 @@ async function appendSnapshotRowsToLog(
       batch.u32[u32Offset + FLAGS] = block.tombstone[i]!;
       batch.u32[u32Offset + KEY_LOW] = chunkHashes[block.index[i]! * 2]!;
       batch.u32[u32Offset + KEY_HIGH] = chunkHashes[block.index[i]! * 2 + 1]!;
-      hashes.markRowConsumed(chunk);
+      keyHashesByChunk.markRowConsumed(chunk);
     }
   }
   return lastRowRevision;

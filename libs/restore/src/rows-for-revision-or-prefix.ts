@@ -26,7 +26,7 @@ interface DerivedState {
   readonly leases: LeaseRows;
 }
 
-/** The results of {@link prepareRowsAndLeases}, by the map of the snapshot that it returned. */
+/** The results of {@link verifyAndPrepareRowsAndLeases}, by the map of the snapshot that it returned. */
 const preparedStates = new WeakMap<OpenedSnapshot['map'], DerivedState>();
 
 interface PreparedSnapshot {
@@ -41,7 +41,7 @@ interface PreparedSnapshot {
  *
  * @throws KlosetStoreError; the signal's reason
  */
-export async function prepareRowsAndLeases(
+export async function verifyAndPrepareRowsAndLeases(
   snapshot: OpenedSnapshot,
   signal?: AbortSignal,
 ): Promise<PreparedSnapshot> {
@@ -64,13 +64,13 @@ export async function prepareRowsAndLeases(
       createTableLoader(abortableSnapshot.cluster, snapshot.map.tables),
       visit,
     );
-  const state = finish();
+  const derivedState = finish();
   const map = { ...snapshot.map };
-  preparedStates.set(map, state);
-  return { snapshot: { ...snapshot, map }, guessedLeases: state.leases.guessed, verification };
+  preparedStates.set(map, derivedState);
+  return { snapshot: { ...snapshot, map }, guessedLeases: derivedState.leases.guessed, verification };
 }
 
-/** Whether {@link prepareRowsAndLeases} has returned this snapshot, so that its caller knows the guessed leases. */
+/** Whether {@link verifyAndPrepareRowsAndLeases} has returned this snapshot, so that its caller knows the guessed leases. */
 export function hasPreparedRowsAndLeases({ map }: OpenedSnapshot): boolean {
   return preparedStates.has(map);
 }
@@ -115,7 +115,10 @@ function createRowSelector(
   const leases = new KeyLeases(snapshotLeaseRows, snapshot.leaseTtls);
   const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
   /** Tracks the newest row of each key up to the compaction, by the row's position across all chunks. */
-  const compactedKeys = new LiveKeys(undefined, compactedUpTo === 0 ? 0 : original?.summary.rows.total);
+  const liveKeysAtCompaction = new LiveKeys(
+    undefined,
+    compactedUpTo === 0 ? 0 : original?.summary.rows.total,
+  );
   let rowsBefore = 0;
   const firstRowIndexes = map.rowChunks.map(({ rows }) => (rowsBefore += rows) - rows);
   let keylessRowCount = 0;
@@ -124,19 +127,19 @@ function createRowSelector(
     leases.recordKeyLease(key ?? NO_KEY, rows.lease(row));
     // Do not count an empty row as a keyless row, because it comes from a revision bump.
     if (key === undefined && rows.valueSize(row) > 0) keylessRowCount++;
-    if (key === undefined || rows.main(row) > compactedUpTo) markLive(rowTrackers[chunk]!, row, 0);
+    if (key === undefined || rows.mainRevision(row) > compactedUpTo) markLive(rowTrackers[chunk]!, row, 0);
     else
-      compactedKeys.add(
+      liveKeysAtCompaction.add(
         key,
-        rows.main(row),
-        rows.sub(row),
+        rows.mainRevision(row),
+        rows.subRevision(row),
         rows.isTombstone(row),
         firstRowIndexes[chunk]! + row,
       );
   };
   const finish = (): DerivedState => {
     let chunk = 0;
-    for (const rowPosition of compactedKeys.aliveGroups().sort()) {
+    for (const rowPosition of liveKeysAtCompaction.listGroupsOfLiveKeys().sort()) {
       while (rowPosition >= (firstRowIndexes[chunk + 1] ?? Infinity)) chunk++;
       markLive(rowTrackers[chunk]!, rowPosition - firstRowIndexes[chunk]!, 0);
     }

@@ -18,7 +18,7 @@ needs('mount').describe('spooling a snapshot to a disk that is too small', () =>
       {
         folder: disk.folder,
         releaseRequest: AbortSignal.abort(),
-        reserve: () => () => undefined,
+        reserveDiskSpace: () => () => undefined,
         onSpooled: () => spooled++,
       },
     );

@@ -36,7 +36,7 @@ describe('spooling a snapshot for a slow receiver', () => {
       {
         folder: path.join(folder, 'spool'),
         releaseRequest: releaseRequest.signal,
-        reserve: (bytes) => {
+        reserveDiskSpace: (bytes) => {
           reserved += bytes;
           return () => (reserved -= bytes);
         },
@@ -90,7 +90,7 @@ describe('spooling a snapshot for a slow receiver', () => {
 
   it('keeps streaming directly until disk space becomes available', async () => {
     let hasSpace = false;
-    const parts = open({ reserve: () => (hasSpace ? () => undefined : undefined) });
+    const parts = open({ reserveDiskSpace: () => (hasSpace ? () => undefined : undefined) });
     const before = [(await parts.next()).value as Uint8Array];
     releaseRequest.abort();
     before.push((await parts.next()).value as Uint8Array);

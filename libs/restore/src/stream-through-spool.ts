@@ -17,7 +17,7 @@ export interface SpoolOptions {
    * Reserves disk space in the folder. @returns a function that releases it, or undefined if there is not
    * enough
    */
-  readonly reserve: (bytes: number) => (() => void) | undefined;
+  readonly reserveDiskSpace: (bytes: number) => (() => void) | undefined;
   /** Called when the rest of the snapshot is in the spool file, so that the source can be released. */
   readonly onSpooled: () => void;
 }
@@ -30,7 +30,7 @@ interface Spooled {
    * `nothing` if the file has all remaining parts. Otherwise the part that did not fit; the source has the
    * rest.
    */
-  readonly after: 'nothing' | readonly Uint8Array[];
+  readonly unspooledParts: 'nothing' | readonly Uint8Array[];
 }
 
 type Next = () => Promise<Uint8Array | undefined>;
@@ -44,7 +44,7 @@ type Next = () => Promise<Uint8Array | undefined>;
  */
 export async function* streamThroughSpool(
   { size, parts }: Pick<SnapshotStream, 'size' | 'parts'>,
-  { folder = tmpdir(), releaseRequest, reserve, onSpooled }: SpoolOptions,
+  { folder = tmpdir(), releaseRequest, reserveDiskSpace, onSpooled }: SpoolOptions,
 ): AsyncGenerator<Uint8Array> {
   const source = parts[Symbol.asyncIterator]();
   let producedBytes = 0;
@@ -58,7 +58,7 @@ export async function* streamThroughSpool(
   let releaseSpace: (() => void) | undefined;
   const startSpooling = (): void => {
     if (spoolPromise !== undefined) return;
-    releaseSpace = reserve(size - producedBytes);
+    releaseSpace = reserveDiskSpace(size - producedBytes);
     if (releaseSpace === undefined) return;
     spoolPromise = spoolToFile(folder, readNextPart, onSpooled);
     // A failure is thrown later, when the receiver asks for the next part.
@@ -74,10 +74,10 @@ export async function* streamThroughSpool(
       if (releaseRequest.aborted) startSpooling();
       yield part;
     }
-    const { fd, bytes, after } = await spoolPromise;
+    const { fd, bytes, unspooledParts } = await spoolPromise;
     if (fd !== undefined) yield* readSpoolFile(fd, bytes);
-    if (after === 'nothing') return;
-    yield* after;
+    if (unspooledParts === 'nothing') return;
+    yield* unspooledParts;
     for (let part = await readNextPart(); part !== undefined; part = await readNextPart()) yield part;
   } finally {
     releaseRequest.removeEventListener('abort', startSpooling);
@@ -87,22 +87,22 @@ export async function* streamThroughSpool(
   }
 }
 
-async function spoolToFile(folder: string, next: Next, onSpooled: () => void): Promise<Spooled> {
+async function spoolToFile(folder: string, readNextPart: Next, onSpooled: () => void): Promise<Spooled> {
   let fd: number;
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 });
     fd = openAnonymousTempFile(folder);
   } catch {
-    return { fd: undefined, bytes: 0, after: [] };
+    return { fd: undefined, bytes: 0, unspooledParts: [] };
   }
   try {
     let bytes = 0;
-    for (let part = await next(); part !== undefined; part = await next()) {
-      if (!(await tryWrite(fd, part, bytes))) return { fd, bytes, after: [part] };
+    for (let part = await readNextPart(); part !== undefined; part = await readNextPart()) {
+      if (!(await tryWrite(fd, part, bytes))) return { fd, bytes, unspooledParts: [part] };
       bytes += part.length;
     }
     onSpooled();
-    return { fd, bytes, after: 'nothing' };
+    return { fd, bytes, unspooledParts: 'nothing' };
   } catch (error) {
     await closeFile(fd);
     throw error;

@@ -2,18 +2,18 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, utimesSync } from 'node:fs';
 import path from 'node:path';
 import { temporaryFolder } from '@etcd-kloset/testing';
-import { createPlaintextFolder, removeLeftovers } from './temporary-plaintext.ts';
+import { createPlaintextFolder, removeAbandonedTemporaryFiles } from './temporary-plaintext.ts';
 
 const folder = temporaryFolder();
 
 async function sweep(prefix: string): Promise<{ names: string[]; warnings: string[] }> {
   const warnings: string[] = [];
   const isTemporary = (name: string): boolean => name.startsWith(prefix);
-  await removeLeftovers(folder, isTemporary, { warn: (warning) => warnings.push(warning) });
+  await removeAbandonedTemporaryFiles(folder, isTemporary, { warn: (warning) => warnings.push(warning) });
   return { names: readdirSync(folder).filter(isTemporary), warnings };
 }
 
-describe('removeLeftovers', () => {
+describe('removeAbandonedTemporaryFiles', () => {
   it('removes the folder of a process that has ended, and keeps that of a running one', async () => {
     const running = path.basename(await createPlaintextFolder(folder, 'a-'));
     const endedPid = execFileSync('sh', ['-c', 'echo $$'], { encoding: 'utf8' }).trim();

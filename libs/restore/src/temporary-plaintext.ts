@@ -45,7 +45,7 @@ export async function createPlaintextFolder(parent: string, prefix: string): Pro
  *
  * @param isTemporary selects the names that this program uses for temporary data
  */
-export async function removeLeftovers(
+export async function removeAbandonedTemporaryFiles(
   folder: string,
   isTemporary: (name: string) => boolean,
   { note, warn }: Observer,
@@ -95,7 +95,7 @@ export async function withPlaintextFolder<Result>(
 
 /** Removes the folders of {@link withPlaintextFolder} that killed processes have left. */
 export function removeAbandonedPlaintextFolders(observer: Observer): Promise<void> {
-  return removeLeftovers(tmpdir(), (name) => name.startsWith(DATABASE_PREFIX), observer);
+  return removeAbandonedTemporaryFiles(tmpdir(), (name) => name.startsWith(DATABASE_PREFIX), observer);
 }
 
 function hashHostnameAndPidNamespace(): string {

@@ -17,14 +17,14 @@ const CLOCK_TOLERANCE_MS = 2 * STORE_RESOLUTION_MS;
  * @param sentAt the host's time before the store was asked
  * @param receivedAt the host's time after the store answered
  */
-export function clockOffset(storeTime: Date, sentAt: number, receivedAt: number): number {
+export function estimateStoreClockOffsetMs(storeTime: Date, sentAt: number, receivedAt: number): number {
   const [minSkew, maxSkew] = [storeTime.getTime() - receivedAt, storeTime.getTime() - sentAt];
   if (minSkew > CLOCK_TOLERANCE_MS) return Math.ceil(maxSkew + STORE_RESOLUTION_MS);
   return maxSkew < -CLOCK_TOLERANCE_MS ? Math.floor(minSkew) : 0;
 }
 
 /**
- * @returns the result of {@link clockOffset}
+ * @returns the result of {@link estimateStoreClockOffsetMs}
  * @throws KlosetStoreError `store.clock-skew`
  */
 export async function requireClockInSyncWithStore(
@@ -33,11 +33,12 @@ export async function requireClockInSyncWithStore(
 ): Promise<number> {
   const sentAt = now().getTime();
   const storeTime = await storage.now();
-  const skew = now().getTime() - storeTime.getTime();
-  if (Math.abs(skew) <= MAX_CLOCK_SKEW_MS) return clockOffset(storeTime, sentAt, storeTime.getTime() + skew);
+  const skewMs = now().getTime() - storeTime.getTime();
+  if (Math.abs(skewMs) <= MAX_CLOCK_SKEW_MS)
+    return estimateStoreClockOffsetMs(storeTime, sentAt, storeTime.getTime() + skewMs);
   throw new KlosetStoreError(
     'store.clock-skew',
-    `this machine's clock is ${formatRoughDuration(Math.abs(skew))} ${skew > 0 ? 'ahead of' : 'behind'} the store's (${storeTime.toISOString()})`,
+    `this machine's clock is ${formatRoughDuration(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} the store's (${storeTime.toISOString()})`,
     {
       advice:
         'Synchronise the clock, for example with NTP. Snapshots are ordered by time, so retention depends on a correct clock.',

@@ -64,8 +64,12 @@ export {
   TRAILER_BYTES,
 } from './scan/scan-result.ts';
 export { readCompactRevision } from './scan/stream-scan.ts';
-export { shellCommand } from '@etcd-kloset/errors';
-export { MAX_CLOCK_SKEW_MS, clockOffset, requireClockInSyncWithStore } from './check-clock-skew.ts';
+export { formatShellCommand } from '@etcd-kloset/errors';
+export {
+  MAX_CLOCK_SKEW_MS,
+  estimateStoreClockOffsetMs,
+  requireClockInSyncWithStore,
+} from './check-clock-skew.ts';
 export { decryptAndDecompressChunk } from './threads/decrypt-chunk-job.ts';
 export { type DigestedStream, WorkerThreads, MIN_BYTES_FOR_HASH_THREAD } from './threads/worker-threads.ts';
 export {

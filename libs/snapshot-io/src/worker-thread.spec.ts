@@ -13,7 +13,7 @@ import { WorkerThreads } from './threads/worker-threads.ts';
 import { type ChunkJob, type MadeChunk, type OpenedChunk } from './threads/thread-messages.ts';
 
 const ring = createOwnerRing(createMasterBundle());
-const cluster = ring.clusterIdOf('prod');
+const cluster = ring.getClusterId('prod');
 const target = { publicKey: ring.dataPublicKey(1), store: ring.store, cluster, epoch: 1 };
 const key = deriveStagingKey(ring, cluster);
 const aad = buildStagingAad({ backup: 'b', attempt: 'a', sequence: 0, kind: 'chunk' });
@@ -113,7 +113,7 @@ describe('a chunk that one worker packs and another one encrypts', () => {
 
   it.each(jobs)('with %s has the same content and size as a chunk made in one step', async (_, job) => {
     const chunk = job();
-    const packed = await reader.packChunk({ chunk, key, aad });
+    const packed = await reader.packChunkForStaging({ chunk, key, aad });
     const size = packed.length;
     const [two, one] = [await encryptPacked(packed), await reader.makeChunk(chunk)];
     expect(two.digest).toBe(hash('sha256', two.bytes));
@@ -131,18 +131,18 @@ describe('a chunk that one worker packs and another one encrypts', () => {
 
   it('does not expose its rows while it is staged', async () => {
     const chunk = rowsJob([encodeRow({ main: 2, key: '/registry/secrets/a', value: 'hunter2'.repeat(50) })]);
-    const packed = Buffer.from(await reader.packChunk({ chunk, key, aad }));
+    const packed = Buffer.from(await reader.packChunkForStaging({ chunk, key, aad }));
     for (const secret of ['/registry', 'hunter2']) expect(packed.includes(secret)).toBe(false);
     expect(Buffer.from(decryptStaged(key, aad, packed)).includes('hunter2')).toBe(true);
   });
 
   it('is rejected with a wrong key, in a wrong slot or when corrupt, and the thread keeps working', async () => {
-    const packed = await reader.packChunk({ chunk: jobs[1]![1](), key, aad });
+    const packed = await reader.packChunkForStaging({ chunk: jobs[1]![1](), key, aad });
     const damaged = Uint8Array.from(packed);
     damaged[20]! ^= 1;
     const elsewhere = buildStagingAad({ backup: 'b', attempt: 'a', sequence: 1, kind: 'chunk' });
     const failures = [
-      encryptPacked(packed, { key: deriveStagingKey(ring, ring.clusterIdOf('test')) }),
+      encryptPacked(packed, { key: deriveStagingKey(ring, ring.getClusterId('test')) }),
       encryptPacked(packed, { aad: elsewhere }),
       encryptPacked(damaged),
       encryptPacked(new Uint8Array(0)),
@@ -170,13 +170,15 @@ describe('a chunk that one worker packs and another one encrypts', () => {
 
   it('cannot be packed when the spool file is unreadable', async () => {
     const chunk = { ...jobs[0]![1](), spool: 9999 };
-    await expect(reader.packChunk({ chunk, key, aad })).rejects.toMatchObject({ code: 'EBADF' });
+    await expect(reader.packChunkForStaging({ chunk, key, aad })).rejects.toMatchObject({ code: 'EBADF' });
   });
 
   it('cannot be packed by a closed thread pool, which reports its failure', async () => {
     const threads = new WorkerThreads(1);
     await threads.close();
     expect(threads.failure?.message).toBe('the threads were closed');
-    await expect(threads.packChunk({ chunk: jobs[0]![1](), key, aad })).rejects.toBe(threads.failure);
+    await expect(threads.packChunkForStaging({ chunk: jobs[0]![1](), key, aad })).rejects.toBe(
+      threads.failure,
+    );
   });
 });

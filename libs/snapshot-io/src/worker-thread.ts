@@ -166,11 +166,11 @@ const allocateValues = createReusableAllocator();
  * @throws SnapshotOperationError `backup.spool-failed` if the data differs from the verified stream
  */
 function readChunkPayloadFromSpool(job: ChunkJob): PayloadSections {
-  return job.kind === 'rows' ? readRows(job) : readBlocks(job);
+  return job.kind === 'rows' ? readAndEncodeRows(job) : readAndEncodeBlocks(job);
 }
 
 /** The rows of a leaf page are contiguous in the file, so each page takes one read. */
-function readRows({ spool, locations, lengths, crcs, tombstones }: RowsJob): PayloadSections {
+function readAndEncodeRows({ spool, locations, lengths, crcs, tombstones }: RowsJob): PayloadSections {
   const bytes = allocateRows(lengths.reduce((sum, length) => sum + length, 0));
   let filledBytes = 0;
   for (let i = 0; i < lengths.length;) {
@@ -187,8 +187,8 @@ function readRows({ spool, locations, lengths, crcs, tombstones }: RowsJob): Pay
   return encodeRowsPayload({ bytes, lengths, tombstones }, allocateValues);
 }
 
-function readBlocks({ spool, numbers, lengths, crcs }: BlocksJob): PayloadSections {
-  const blocks = Array.from(numbers, (number, i) => {
+function readAndEncodeBlocks({ spool, numbers: blockNumbers, lengths, crcs }: BlocksJob): PayloadSections {
+  const blocks = Array.from(blockNumbers, (number, i) => {
     const bytes = Buffer.allocUnsafe(lengths[i]!);
     readFully(spool, bytes, number * BLOCK_SIZE);
     requireCrc(bytes, crcs[i]!);

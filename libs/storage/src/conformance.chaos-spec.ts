@@ -49,7 +49,7 @@ await describeWith(requireSshd(), 'on OpenSSH,', (program) => {
       return Promise.resolve({
         address: { url },
         open: () => openStorage(url),
-        modeOf: (object) => Promise.resolve(statSync(path.join(folder, object)).mode),
+        readPermissionBits: (object) => Promise.resolve(statSync(path.join(folder, object)).mode),
         remove: () => rm(folder, { recursive: true, force: true, maxRetries: 10 }),
         kills,
       });

@@ -34,11 +34,11 @@ describe('the conformance suite', () => {
     }
   });
 
-  it.each(faults)('fails a storage that $does', async ({ foundBy, broken }) => {
+  it.each(faults)('fails a storage that $does', async ({ foundBy, injectFault }) => {
     const check = checkTitled(foundBy);
     const factory = async (): Promise<LocalPlace> => {
       const place = await createLocalTestFolder();
-      return { ...place, open: async () => broken(await place.open(), place) };
+      return { ...place, open: async () => injectFault(await place.open(), place) };
     };
     await expect(runCheck(check, factory, claimed)).rejects.toThrow();
   });

@@ -103,8 +103,8 @@ function convertBorgToSftpUrl(rest: string): string | undefined {
 
 /** restic writes `s3:[http[s]://]host[:port]/bucket[/prefix]`, and uses TLS unless told otherwise. */
 function convertResticS3(rest: string): string | undefined {
-  const form = new RegExp(String.raw`^(https?://)?(${HOST}(?::\d+)?)/([^@?#]+)$`, 'i');
-  const [, protocol = 'https://', host, bucketPath] = form.exec(rest) ?? [];
+  const addressPattern = new RegExp(String.raw`^(https?://)?(${HOST}(?::\d+)?)/([^@?#]+)$`, 'i');
+  const [, protocol = 'https://', host, bucketPath] = addressPattern.exec(rest) ?? [];
   if (host === undefined) return undefined;
   const awsHostMatch = /^s3(?:[.-]([a-z0-9-]+))?\.amazonaws\.com$/.exec(host);
   const query =

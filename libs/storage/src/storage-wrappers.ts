@@ -62,8 +62,10 @@ export function wrapStorage(
     get lifecycle() {
       return (
         getTraits().lifecycle && {
-          rules: (options = {}) =>
-            intercept('stat', options, (targetStorage, request) => targetStorage.lifecycle!.rules(request)),
+          readRules: (options = {}) =>
+            intercept('stat', options, (targetStorage, request) =>
+              targetStorage.lifecycle!.readRules(request),
+            ),
         }
       );
     },
@@ -97,10 +99,10 @@ function interceptColdStorageRequests(cold: ColdObjects, intercept: Interceptor)
   return {
     chunkClass: cold.chunkClass,
     staysThawed: cold.staysThawed,
-    isReadable: (storageClass) => cold.isReadable(storageClass),
-    warmth: (name, options = {}) =>
+    isAlwaysReadableClass: (storageClass) => cold.isAlwaysReadableClass(storageClass),
+    getRetrievalState: (name, options = {}) =>
       intercept('stat', options, (targetStorage, request) =>
-        targetStorage.cold!.warmth(name, { ...options, ...request }),
+        targetStorage.cold!.getRetrievalState(name, { ...options, ...request }),
       ),
     thaw: (name, parameters, options = {}) =>
       intercept('thaw', options, (targetStorage, request) =>
@@ -112,8 +114,8 @@ function interceptColdStorageRequests(cold: ColdObjects, intercept: Interceptor)
 function interceptLockRequests({ requestedTerms }: ObjectLock, intercept: Interceptor): ObjectLock {
   return {
     requestedTerms,
-    verify: (options = {}) =>
-      intercept('lock', options, (targetStorage, request) => targetStorage.lock!.verify(request)),
+    verifyEnforcement: (options = {}) =>
+      intercept('lock', options, (targetStorage, request) => targetStorage.lock!.verifyEnforcement(request)),
     getLock: (name, options = {}) =>
       intercept('stat', options, (targetStorage, request) => targetStorage.lock!.getLock(name, request)),
     extend: (name, until, options = {}) =>
@@ -123,7 +125,10 @@ function interceptLockRequests({ requestedTerms }: ObjectLock, intercept: Interc
   };
 }
 
-function interceptVersionRequests({ removed }: ObjectVersions, intercept: Interceptor): ObjectVersions {
+function interceptVersionRequests(
+  { removed: listDeletedObjects }: ObjectVersions,
+  intercept: Interceptor,
+): ObjectVersions {
   return {
     list: (name, options = {}) =>
       intercept('list', options, (targetStorage, request) => targetStorage.versions!.list(name, request)),
@@ -132,7 +137,7 @@ function interceptVersionRequests({ removed }: ObjectVersions, intercept: Interc
         targetStorage.versions!.get(name, version, { ...options, ...request }),
       ),
     removed:
-      removed &&
+      listDeletedObjects &&
       ((prefix, options = {}) =>
         intercept('list', options, (targetStorage, request) =>
           targetStorage.versions!.removed!(prefix, { ...options, ...request }),
@@ -196,18 +201,18 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
   }
 
   async function* listWithRetry(prefix: string, options: ListOptions): AsyncGenerator<ObjectInfo> {
-    let objects: AsyncIterator<ObjectInfo> | undefined;
+    let listingIterator: AsyncIterator<ObjectInfo> | undefined;
     let lastName: string | undefined;
     // Each object has its own retry loop, so progress resets the back-off and the retry timeout.
     const readNextObject = (): Promise<IteratorResult<ObjectInfo>> =>
       runWithRetry('list', options, async (request) => {
-        objects ??= storage
+        listingIterator ??= storage
           .list(prefix, { ...options, ...request, after: lastName ?? options.after })
           [Symbol.asyncIterator]();
         try {
-          return await objects.next();
+          return await listingIterator.next();
         } catch (error) {
-          objects = undefined;
+          listingIterator = undefined;
           throw error;
         }
       });
@@ -217,7 +222,7 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
         yield step.value;
       }
     } finally {
-      await objects?.return?.();
+      await listingIterator?.return?.();
     }
   }
 }

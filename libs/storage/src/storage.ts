@@ -123,11 +123,11 @@ export interface ColdObjects {
    */
   readonly staysThawed?: boolean | undefined;
   /** Whether objects in this class can always be read without retrieval. */
-  isReadable(storageClass: string | undefined): boolean;
+  isAlwaysReadableClass(storageClass: string | undefined): boolean;
   /**
    * Returns whether an object is currently readable or in cold storage, or undefined if it does not exist.
    */
-  warmth(name: string, options?: VersionOptions): Promise<Warmth | undefined>;
+  getRetrievalState(name: string, options?: VersionOptions): Promise<Warmth | undefined>;
   /**
    * Requests a readable copy. Repeating the request is safe: it reports a retrieval in progress, or extends
    * the lifetime of an existing copy.
@@ -168,7 +168,7 @@ export interface ObjectLock {
    * Reads the bucket's lock configuration and tests it: a briefly locked test object must be impossible to
    * delete.
    */
-  verify(options?: RequestOptions): Promise<LockReport>;
+  verifyEnforcement(options?: RequestOptions): Promise<LockReport>;
   /** Returns the current lock of an object, or undefined if it is unlocked or does not exist. */
   getLock(name: string, options?: RequestOptions): Promise<LockState | undefined>;
   /**
@@ -244,7 +244,7 @@ export interface Lifecycle {
    * Returns the enabled rules that apply to this storage. Returns undefined if the credentials may not read
    * them, and on Azure, where only the management API has them.
    */
-  rules(options?: RequestOptions): Promise<readonly LifecycleRule[] | undefined>;
+  readRules(options?: RequestOptions): Promise<readonly LifecycleRule[] | undefined>;
 }
 
 /** One action of a lifecycle rule. Actions on older versions are omitted. */

@@ -38,35 +38,35 @@ export function compareWithReleased(
         .split('\n')
         .filter((line) => line !== '')
     : [];
-  const [now, before] = [new Set(lines), new Set(released)];
-  const gone = released.filter((line) => !now.has(line));
-  const toBeAdded = [...now].filter((line) => !before.has(line));
+  const [currentLineSet, releasedLineSet] = [new Set(lines), new Set(released)];
+  const removedLines = released.filter((line) => !currentLineSet.has(line));
+  const toBeAdded = [...currentLineSet].filter((line) => !releasedLineSet.has(line));
   if (process.env['ADD_TO_RELEASED'] !== 'true') {
-    return { gone, toBeAdded: toBeAdded.length === 0 ? [] : [HOW_TO_ADD, ...toBeAdded] };
+    return { gone: removedLines, toBeAdded: toBeAdded.length === 0 ? [] : [HOW_TO_ADD, ...toBeAdded] };
   }
-  const all = [...now, ...gone].sort((a, b) => (a < b ? -1 : 1));
-  writeFileSync(file, all.map((line) => `${line}\n`).join(''));
-  return { gone, toBeAdded: [] };
+  const mergedLines = [...currentLineSet, ...removedLines].sort((a, b) => (a < b ? -1 : 1));
+  writeFileSync(file, mergedLines.map((line) => `${line}\n`).join(''));
+  return { gone: removedLines, toBeAdded: [] };
 }
 
 /** Flattens a schema into one line per path and allowed value, such as `backup.progress.bytes: number`. */
-export function flattenSchema(schema: Schema | boolean, at: string): string[] {
-  if (typeof schema === 'boolean') return [`${at}: anything`];
+export function flattenSchema(schema: Schema | boolean, fieldPath: string): string[] {
+  if (typeof schema === 'boolean') return [`${fieldPath}: anything`];
   // The caller lists referenced schemas separately.
-  if (schema.$ref !== undefined) return [`${at}: ${path.basename(schema.$ref)}`];
+  if (schema.$ref !== undefined) return [`${fieldPath}: ${path.basename(schema.$ref)}`];
   const choices = schema.anyOf ?? schema.oneOf;
-  if (choices !== undefined) return choices.flatMap((choice) => flattenSchema(choice, at));
-  if (schema.enum !== undefined) return schema.enum.map((each) => `${at}: ${JSON.stringify(each)}`);
-  if (schema.const !== undefined) return [`${at}: ${JSON.stringify(schema.const)}`];
+  if (choices !== undefined) return choices.flatMap((choice) => flattenSchema(choice, fieldPath));
+  if (schema.enum !== undefined) return schema.enum.map((each) => `${fieldPath}: ${JSON.stringify(each)}`);
+  if (schema.const !== undefined) return [`${fieldPath}: ${JSON.stringify(schema.const)}`];
   const { properties, additionalProperties, items } = schema;
   if (properties !== undefined) {
     const required = schema.required ?? [];
     return Object.entries(properties).flatMap(([key, property]) =>
-      flattenSchema(property, `${at}.${key}${required.includes(key) ? '' : '?'}`),
+      flattenSchema(property, `${fieldPath}.${key}${required.includes(key) ? '' : '?'}`),
     );
   }
-  if (items !== undefined) return flattenSchema(items, `${at}[]`);
-  if (typeof additionalProperties === 'object') return flattenSchema(additionalProperties, `${at}.*`);
+  if (items !== undefined) return flattenSchema(items, `${fieldPath}[]`);
+  if (typeof additionalProperties === 'object') return flattenSchema(additionalProperties, `${fieldPath}.*`);
   const type = Array.isArray(schema.type) ? schema.type.join(' or ') : (schema.type ?? 'anything');
-  return [`${at}: ${String(type)}${schema.format === undefined ? '' : ` (${schema.format})`}`];
+  return [`${fieldPath}: ${String(type)}${schema.format === undefined ? '' : ` (${schema.format})`}`];
 }

@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { freePorts } from './free-ports.ts';
+import { reserveFreePorts } from './free-ports.ts';
 
 const HERE = path.join(import.meta.dirname, 'free-ports.ts');
 
 describe('free ports', () => {
   it('are never handed out twice, and can be listened on', async () => {
-    const calls = await Promise.all([freePorts(20), freePorts(20), freePorts(20)]);
+    const calls = await Promise.all([reserveFreePorts(20), reserveFreePorts(20), reserveFreePorts(20)]);
     const ports = calls.flat();
     expect(new Set(ports).size).toBe(60);
     for (const port of ports.slice(0, 3)) {
@@ -20,7 +20,7 @@ describe('free ports', () => {
   });
 
   it('are not handed to another process, even while they are unused', async () => {
-    const ours = await freePorts(100);
+    const ours = await reserveFreePorts(100);
     const script = `const { freePorts } = await import(process.argv[1]); console.log(JSON.stringify(await freePorts(500)))`;
     const { stdout } = await promisify(execFile)(process.execPath, [
       '--input-type=module',

@@ -17,11 +17,11 @@ let claiming: Promise<void> | undefined;
  * Returns distinct unused ports on 127.0.0.1. While this process lives, the function hands them to no other
  * process, even while their server is stopped.
  */
-export async function freePorts(count: number): Promise<number[]> {
+export async function reserveFreePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) {
     const port = await nextReservedPort();
-    const probe = await listen(port);
+    const probe = await tryListen(port);
     if (probe === undefined) continue;
     probe.close();
     await once(probe, 'close');
@@ -44,17 +44,17 @@ async function nextReservedPort(): Promise<number> {
 /** Reserves a block of ports by listening on its first port. The block is released when the process exits. */
 async function reservePortBlock(): Promise<void> {
   for (let attempt = 0; attempt < 2000; attempt++) {
-    const first = LOWEST + BLOCK * randomInt(BLOCKS);
-    const guard = await listen(first);
-    if (guard === undefined) continue;
-    guard.unref();
-    for (let port = first + 1; port < first + BLOCK; port++) unused.push(port);
+    const firstPort = LOWEST + BLOCK * randomInt(BLOCKS);
+    const reservationServer = await tryListen(firstPort);
+    if (reservationServer === undefined) continue;
+    reservationServer.unref();
+    for (let port = firstPort + 1; port < firstPort + BLOCK; port++) unused.push(port);
     return;
   }
   throw new Error(`all ports from ${LOWEST} to ${LOWEST + BLOCK * BLOCKS} are taken`);
 }
 
-function listen(port: number): Promise<Server | undefined> {
+function tryListen(port: number): Promise<Server | undefined> {
   return new Promise((resolve) => {
     const server = createServer((socket) => socket.destroy());
     server.once('listening', () => resolve(server));

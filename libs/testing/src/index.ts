@@ -27,7 +27,7 @@ export {
 export { ForwardProxy } from './faults/forward-proxy.ts';
 export { Tinyproxy } from './faults/tinyproxy.ts';
 export { TcpProxy } from './faults/tcp-proxy.ts';
-export { freePorts } from './free-ports.ts';
+export { reserveFreePorts } from './free-ports.ts';
 export { runWithMemoryLimit } from './run-with-memory-limit.ts';
 export { temporaryFolder } from './temporary-folder.ts';
 export { type Reaper, startReaper } from './reaper.ts';
@@ -37,7 +37,7 @@ export { RedisServer, type RedisServerOptions } from './redis/redis-server.ts';
 export { CephServer } from './s3/ceph-server.ts';
 export { RcloneServer } from './s3/rclone-server.ts';
 export { SeaweedfsServer } from './s3/seaweedfs-server.ts';
-export { allowAllBut, MinioServer, S3_PERMISSIONS } from './s3/minio-server.ts';
+export { buildPolicyAllowingAllExcept, MinioServer, S3_PERMISSIONS } from './s3/minio-server.ts';
 export { type S3Keys, S3Server } from './s3/s3-server.ts';
 export { MotoServer } from './s3/moto-server.ts';
 export { ServerProcess } from './server-process.ts';
@@ -78,7 +78,7 @@ export {
 } from './tools/require-tools.ts';
 export { ToolUnavailableError } from './tools/tool-unavailable.ts';
 export { churnKubeHour, type ChurnReport } from './kube/churn-kube.ts';
-export { fillKube } from './kube/fill-kube.ts';
+export { fillEtcdWithKubeObjects } from './kube/fill-kube.ts';
 export { type KubeState } from './kube/kube-state.ts';
 export { CHART, helmTemplate, HELM_METADATA, toManifestNames } from './kube/helm-template.ts';
 export { KubeApiserver, type KubeApiserverOptions } from './kube/kube-apiserver.ts';

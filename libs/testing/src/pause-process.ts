@@ -11,9 +11,9 @@ const LIMIT_MS = 30_000;
 export function pauseProcess(child: ChildProcess): void {
   const { pid } = child;
   if (pid === undefined || !child.kill('SIGSTOP')) return;
-  const clock = new Int32Array(new SharedArrayBuffer(4));
-  for (const limit = Date.now() + LIMIT_MS; hasRunningThread(pid); Atomics.wait(clock, 0, 0, 1)) {
-    if (Date.now() > limit) throw new Error(`process ${pid} does not stop`);
+  const sleepBuffer = new Int32Array(new SharedArrayBuffer(4));
+  for (const deadlineMs = Date.now() + LIMIT_MS; hasRunningThread(pid); Atomics.wait(sleepBuffer, 0, 0, 1)) {
+    if (Date.now() > deadlineMs) throw new Error(`process ${pid} does not stop`);
   }
 }
 
@@ -22,16 +22,16 @@ export function pauseProcess(child: ChildProcess): void {
  * alone.
  */
 function hasRunningThread(pid: number): boolean {
-  const threads = `/proc/${pid}/task`;
+  const taskFolder = `/proc/${pid}/task`;
   try {
-    return readdirSync(threads).some((thread) => {
-      const stat = readFileSync(`${threads}/${thread}/stat`, 'latin1');
+    return readdirSync(taskFolder).some((thread) => {
+      const stat = readFileSync(`${taskFolder}/${thread}/stat`, 'latin1');
       // The state follows the name, which is in parentheses and may itself contain them. T, t, Z and X mean
       // stopped or exited.
       return !'TtZX'.includes(stat.charAt(stat.lastIndexOf(')') + 2));
     });
   } catch {
     // A thread exited while it was being read.
-    return existsSync(threads);
+    return existsSync(taskFolder);
   }
 }

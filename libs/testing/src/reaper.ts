@@ -6,11 +6,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
  */
 export interface Reaper {
   /** Registers a process to be killed when the owner exits. */
-  watch(pid: number): void;
+  killOnExit(pid: number): void;
   /** Unregisters a process that has exited, because its PID may be reused. */
-  forget(pid: number): void;
+  unregisterProcess(pid: number): void;
   /** Cancels the cleanup. Call this after cleaning up normally. */
-  dismiss(): void;
+  cancelCleanup(): void;
 }
 
 /** Reads commands from a pipe until the owner's exit closes it, and then runs the last one. */
@@ -26,31 +26,31 @@ let shell: ChildProcess | undefined;
 export function startReaper(folder: string): Reaper {
   const pids = new Set<number>();
   const reaper: Reaper = {
-    watch(pid) {
+    killOnExit(pid) {
       pids.add(pid);
-      sendCleanupCommand();
+      updateExitCleanupCommand();
     },
-    forget(pid) {
+    unregisterProcess(pid) {
       pids.delete(pid);
-      sendCleanupCommand();
+      updateExitCleanupCommand();
     },
-    dismiss() {
+    cancelCleanup() {
       left.delete(reaper);
-      sendCleanupCommand();
+      updateExitCleanupCommand();
     },
   };
   left.set(reaper, { folder, pids });
-  sendCleanupCommand();
+  updateExitCleanupCommand();
   return reaper;
 }
 
-function sendCleanupCommand(): void {
+function updateExitCleanupCommand(): void {
   shell ??= startShell();
-  const all = [...left.values()];
-  const pids = all.flatMap((each) => [...each.pids]);
-  const folders = all.map(({ folder }) => folder).filter((folder) => folder !== '');
-  const kill = pids.length === 0 ? '' : `kill -9 ${pids.join(' ')}; `;
-  shell.stdin!.write(`${kill}rm -rf -- ${folders.map(shellQuote).join(' ')}\n`);
+  const pendingCleanups = [...left.values()];
+  const pids = pendingCleanups.flatMap((each) => [...each.pids]);
+  const folders = pendingCleanups.map(({ folder }) => folder).filter((folder) => folder !== '');
+  const killCommand = pids.length === 0 ? '' : `kill -9 ${pids.join(' ')}; `;
+  shell.stdin!.write(`${killCommand}rm -rf -- ${folders.map(shellQuote).join(' ')}\n`);
 }
 
 function startShell(): ChildProcess {

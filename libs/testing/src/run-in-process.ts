@@ -50,7 +50,7 @@ async function runExclusively(
   onStderr: ((text: string) => void) | undefined,
 ): Promise<CommandResult> {
   isRunning = true;
-  const before = { folder: process.cwd(), environment: { ...process.env } };
+  const savedProcessState = { folder: process.cwd(), environment: { ...process.env } };
   const [stdout, stderr] = [new OutputCollector(), new OutputCollector(onStderr)];
   try {
     const program = (await import(pathToFileURL(path.join(folder, 'run.js')).href)) as BuiltProgram;
@@ -60,8 +60,8 @@ async function runExclusively(
     const code = await program.runCommandLine(words, { stdout, stderr, environment: process.env, signal });
     return { code, stdout: stdout.text, stderr: stderr.text };
   } finally {
-    setEnvironment(before.environment);
-    process.chdir(before.folder);
+    setEnvironment(savedProcessState.environment);
+    process.chdir(savedProcessState.folder);
     isRunning = false;
   }
 }

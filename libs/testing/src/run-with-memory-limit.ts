@@ -24,22 +24,22 @@ export async function runWithMemoryLimit(
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const closed = once(child, 'close') as Promise<[number | null, NodeJS.Signals | null]>;
-  let peak = 0;
-  const watching = setInterval(() => {
-    peak = Math.max(peak, readPeakMemory(child.pid!));
-    if (peak > mebibytes) child.kill('SIGKILL');
+  let peakMebibytes = 0;
+  const memoryPollTimer = setInterval(() => {
+    peakMebibytes = Math.max(peakMebibytes, readPeakMemoryMebibytes(child.pid!));
+    if (peakMebibytes > mebibytes) child.kill('SIGKILL');
   }, POLL_MS);
-  const [output, errors] = await Promise.all([text(child.stdout), text(child.stderr)]);
+  const [output, stderrText] = await Promise.all([text(child.stdout), text(child.stderr)]);
   const [exitCode, signal] = await closed;
-  clearInterval(watching);
-  if (exitCode === 0 && peak <= mebibytes) return JSON.parse(output);
+  clearInterval(memoryPollTimer);
+  if (exitCode === 0 && peakMebibytes <= mebibytes) return JSON.parse(output);
   throw new Error(
-    `The program exited with ${exitCode ?? signal} after using ${Math.round(peak)} MiB: ${errors.slice(-2000)}`,
+    `The program exited with ${exitCode ?? signal} after using ${Math.round(peakMebibytes)} MiB: ${stderrText.slice(-2000)}`,
   );
 }
 
 /** Returns the peak resident memory of a process in MiB, or 0 if it has exited. */
-function readPeakMemory(pid: number): number {
+function readPeakMemoryMebibytes(pid: number): number {
   try {
     const [, kib = '0'] = /^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1')) ?? [];
     return Number(kib) / 1024;

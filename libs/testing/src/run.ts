@@ -48,16 +48,16 @@ export function run(command: string, args: readonly string[], options: RunOption
     const stderr: Buffer[] = [];
     child.stdout.on('data', (piece: Buffer) => stdout.push(piece));
     child.stderr.on('data', (piece: Buffer) => stderr.push(piece));
-    const output = (): RunResult => ({
+    const getOutput = (): RunResult => ({
       stdout: Buffer.concat(stdout).toString(),
       stderr: Buffer.concat(stderr).toString(),
     });
     const fail = (code: number | null, how: string, cause?: unknown): void =>
-      reject(new CommandFailedError([command, ...args], code, how, output(), cause));
+      reject(new CommandFailedError([command, ...args], code, how, getOutput(), cause));
 
     child.on('error', (error) => fail(null, 'could not be started', error));
     child.on('close', (code, signal) => {
-      if (code === 0) resolve(output());
+      if (code === 0) resolve(getOutput());
       else fail(code, signal === null ? `exited with code ${String(code)}` : `was killed by ${signal}`);
     });
     // If a command exits without reading its input, only its exit code matters, so the broken pipe is

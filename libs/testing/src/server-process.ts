@@ -46,35 +46,35 @@ export class ServerProcess {
     options: Pick<SpawnOptions, 'env' | 'uid' | 'gid'> = {},
   ): Promise<void> {
     if (this.running) throw new Error(`${this.#name} is already running`);
-    const log = openSync(this.#logFile, 'a');
-    const child = spawn(program, args, { cwd: this.folder, ...options, stdio: ['ignore', log, log] });
-    closeSync(log);
+    const logFd = openSync(this.#logFile, 'a');
+    const child = spawn(program, args, { cwd: this.folder, ...options, stdio: ['ignore', logFd, logFd] });
+    closeSync(logFd);
     const { pid } = child;
     if (pid === undefined) {
       const [error] = (await once(child, 'error')) as [Error];
       throw error;
     }
     this.#child = child;
-    this.#reaper.watch(pid);
+    this.#reaper.killOnExit(pid);
     child.once('exit', () => {
-      this.#reaper.forget(pid);
+      this.#reaper.unregisterProcess(pid);
       if (this.#child === child) this.#child = undefined;
     });
-    await this.pollUntil(typeof ready === 'string' ? () => respondsOk(ready) : ready);
+    await this.waitUntilReadyOrKill(typeof ready === 'string' ? () => respondsOk(ready) : ready);
   }
 
   /**
    * Polls until `isReady` returns true. If the server exits or the timeout expires, this kills it and rejects
    * with the end of its log.
    */
-  async pollUntil(isReady: () => Promise<boolean>): Promise<void> {
-    const began = Date.now();
+  async waitUntilReadyOrKill(isReady: () => Promise<boolean>): Promise<void> {
+    const startedAtMs = Date.now();
     while (!(await isReady())) {
-      const tookMs = Date.now() - began;
+      const tookMs = Date.now() - startedAtMs;
       if (!this.running || tookMs > START_LIMIT_MS) {
-        const how = this.running ? 'is not' : 'stopped before it was';
+        const failurePhrase = this.running ? 'is not' : 'stopped before it was';
         await this.kill();
-        throw new Error(`${this.#name} ${how} ready:\n${await this.log()}`);
+        throw new Error(`${this.#name} ${failurePhrase} ready:\n${await this.readLogTail()}`);
       }
       // Poll less often as the wait gets longer.
       await sleep(10 + tookMs / 20);
@@ -92,10 +92,10 @@ export class ServerProcess {
 
   /** Kills the process with SIGKILL. */
   async kill(): Promise<void> {
-    await this.end('SIGKILL');
+    await this.signalAndWaitForExit('SIGKILL');
   }
 
-  async end(signal: NodeJS.Signals): Promise<void> {
+  async signalAndWaitForExit(signal: NodeJS.Signals): Promise<void> {
     const child = this.#child;
     if (child === undefined) return;
     const exit = once(child, 'exit');
@@ -108,13 +108,13 @@ export class ServerProcess {
   /** Kills the process and removes its folder. */
   async stop(): Promise<void> {
     await this.kill();
-    this.#reaper.dismiss();
+    this.#reaper.cancelCleanup();
     // Its child processes may briefly outlive it and still write files.
     await rm(this.folder, { recursive: true, force: true, maxRetries: 10 });
   }
 
   /** Returns the end of the server's log. */
-  async log(): Promise<string> {
+  async readLogTail(): Promise<string> {
     return (await readFile(this.#logFile, 'utf8').catch(() => '')).slice(-4000);
   }
 

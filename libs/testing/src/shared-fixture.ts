@@ -10,18 +10,18 @@ let processFolder: string | undefined;
  * Callers may read or copy it, but must not modify it.
  */
 export async function sharedFixture(name: string, fill: (folder: string) => Promise<void>): Promise<string> {
-  const made = path.join(
+  const fixtureFolder = path.join(
     process.env['ETCD_KLOSET_TEST_RUN'] ?? (processFolder ??= createProcessFolder()),
     name,
   );
-  if (existsSync(made)) return made;
-  const draft = await mkdtemp(`${made}-`);
-  await fill(draft);
+  if (existsSync(fixtureFolder)) return fixtureFolder;
+  const unfinishedFolder = await mkdtemp(`${fixtureFolder}-`);
+  await fill(unfinishedFolder);
   // If two processes fill it concurrently, the first rename wins.
-  await rename(draft, made).catch((error: unknown) => {
-    if (!existsSync(made)) throw error;
+  await rename(unfinishedFolder, fixtureFolder).catch((error: unknown) => {
+    if (!existsSync(fixtureFolder)) throw error;
   });
-  return made;
+  return fixtureFolder;
 }
 
 /** Creates a per-process folder for callers outside a test run, such as benchmarks. */

@@ -17,8 +17,8 @@ export function listTestPrograms(): Record<string, string> {
 /** Returns the bundle of a test program, or its source file if it has not been bundled. */
 export function resolveTestProgram(source: string): string {
   const folder = process.env['ETCD_KLOSET_PROGRAM_UNDER_TEST'];
-  const built = path.join(folder ?? '', `${toBundleName(path.relative(root, source))}.js`);
-  return folder !== undefined && existsSync(built) ? built : source;
+  const bundlePath = path.join(folder ?? '', `${toBundleName(path.relative(root, source))}.js`);
+  return folder !== undefined && existsSync(bundlePath) ? bundlePath : source;
 }
 
 function toBundleName(file: string): string {

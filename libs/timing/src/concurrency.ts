@@ -11,7 +11,7 @@ export async function* mapInOrder<Item, Result>(
 ): AsyncGenerator<{ readonly item: Item; readonly result: Result }> {
   const source = items[Symbol.iterator]();
   const runningTasks: { item: Item; result: Promise<Result> }[] = [];
-  const startMore = (): void => {
+  const startTasksUpToLimit = (): void => {
     while (runningTasks.length < concurrency) {
       const nextItem = source.next();
       if (nextItem.done === true) return;
@@ -22,10 +22,10 @@ export async function* mapInOrder<Item, Result>(
     }
   };
   try {
-    startMore();
+    startTasksUpToLimit();
     for (let oldestTask = runningTasks.shift(); oldestTask !== undefined; oldestTask = runningTasks.shift()) {
       const result = await oldestTask.result;
-      startMore();
+      startTasksUpToLimit();
       yield { item: oldestTask.item, result };
     }
   } finally {
@@ -63,7 +63,7 @@ export async function forEachConcurrently<Item>(
 ): Promise<void> {
   const runningTasks = new Set<Promise<void>>();
   const failures: unknown[] = [];
-  const [slots, memory] = [new Semaphore(atOnce), new Semaphore(bytes)];
+  const [slots, byteBudget] = [new Semaphore(atOnce), new Semaphore(bytes)];
   const runAndCollectFailure = async (item: Item): Promise<void> => {
     try {
       await work(item);
@@ -73,7 +73,7 @@ export async function forEachConcurrently<Item>(
   };
   try {
     for await (const item of items) {
-      const releases = [await slots.acquire(), await memory.acquire({ weight: sizeOf(item) })];
+      const releases = [await slots.acquire(), await byteBudget.acquire({ weight: sizeOf(item) })];
       if (failures.length > 0) break;
       const task = runAndCollectFailure(item).finally(() => {
         runningTasks.delete(task);

@@ -41,8 +41,8 @@ const MILLISECONDS = /^[1-9]\d{12}$/;
 export function parsePastTime(input: string): Date {
   // `date` and systemd write a Unix timestamp with a leading @.
   const text = input.trim().replace(/^@(?=\d+$)/, '');
-  const [, words] = /^(.+) ago$/i.exec(text) ?? [];
-  const durationText = words
+  const [, durationPhrase] = /^(.+) ago$/i.exec(text) ?? [];
+  const durationText = durationPhrase
     ?.replace(/^an? /i, '1 ')
     .replace(UNIT_WORDS, (word) => word.trim()[0]!.toLowerCase())
     .replace(/\s+/g, '');
@@ -91,11 +91,11 @@ function parseAbsoluteTime(input: string): Date {
   const timeWithSeconds = clockTime.length === 5 ? `${clockTime}:00` : clockTime;
   const offset = offsetHours === undefined ? 'Z' : `${offsetHours}:${offsetMinutes}`;
   const time = new Date(`${date}T${timeWithSeconds}${offset}`);
-  const day = new Date(`${date}T00:00:00Z`);
-  if (Number.isNaN(time.getTime()) || Number.isNaN(day.getTime()))
+  const midnightUtc = new Date(`${date}T00:00:00Z`);
+  if (Number.isNaN(time.getTime()) || Number.isNaN(midnightUtc.getTime()))
     throw new Error('is not a time that exists');
   // JavaScript would silently turn 31 February into 3 March.
-  if (!day.toISOString().startsWith(date!)) throw new Error('is not a time that exists');
+  if (!midnightUtc.toISOString().startsWith(date!)) throw new Error('is not a time that exists');
   return time;
 }
 

@@ -2,8 +2,8 @@ import { type ConfigurationInput, type ServiceName } from '@etcd-kloset/platform
 import {
   type EtcdClient,
   EtcdCluster,
-  fillKube,
-  freePorts,
+  fillEtcdWithKubeObjects,
+  reserveFreePorts,
   requireRedis,
   TcpProxy,
 } from '@etcd-kloset/testing';
@@ -80,9 +80,9 @@ export class ChaosSystem {
     const etcds = await Promise.all([EtcdCluster.start(), EtcdCluster.start({ members: 3 })]);
     const [single, three] = etcds;
     await Promise.all([
-      fillKube(await single.client(), { targetBytes: 8 * MIB }),
-      fillRandom(await single.client(), 12 * MIB),
-      fillRandom(await three.client(), 6 * MIB),
+      fillEtcdWithKubeObjects(await single.createClient(), { targetBytes: 8 * MIB }),
+      fillRandom(await single.createClient(), 12 * MIB),
+      fillRandom(await three.createClient(), 6 * MIB),
     ]);
     const etcdProxies = await Promise.all(
       [...single.members, ...three.members].map(({ address }) =>
@@ -118,7 +118,7 @@ export class ChaosSystem {
         api: { rateLimit: { requestsPerMinute: 100_000 }, storeScan: '20s' },
       },
     });
-    const apiPorts = await freePorts(REPLICAS.length);
+    const apiPorts = await reserveFreePorts(REPLICAS.length);
     const services = await Promise.all(
       KINDS.flatMap((service) =>
         REPLICAS.map(async (replica) => {
@@ -141,7 +141,10 @@ export class ChaosSystem {
 
   /** Returns one client for each member. The clients bypass the proxies. */
   async clients(): Promise<EtcdClient[]> {
-    return Promise.all([this.single.client(), ...[0, 1, 2].map((member) => this.three.client(member))]);
+    return Promise.all([
+      this.single.createClient(),
+      ...[0, 1, 2].map((member) => this.three.createClient(member)),
+    ]);
   }
 
   async whenHealthy(): Promise<void> {

@@ -78,7 +78,7 @@ export async function startFault(
       };
     case 'drop':
     case 'blackhole': {
-      for (const proxy of victim.proxies) proxy.cut(fault.how);
+      for (const proxy of victim.proxies) proxy.interruptNetwork(fault.how);
       return async () => {
         for (const proxy of victim.proxies) await proxy.heal();
       };

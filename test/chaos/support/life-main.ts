@@ -28,7 +28,12 @@ import { copySnapshot } from '@etcd-kloset/replication';
 import { openStorage } from '@etcd-kloset/storage';
 
 /** Shortens the prune grace period from two days to twenty seconds. */
-const PACE: DeletionTimings = { graceMs: 20_000, backupMs: 10_000, freshMs: 1000, settledMs: 3000 };
+const PACE: DeletionTimings = {
+  graceMs: 20_000,
+  maxBackupMs: 10_000,
+  maxListingAgeMs: 1000,
+  deletionWindowMs: 3000,
+};
 /** Errors that concurrent operations can cause at any time. The operation is simply repeated. */
 const EXPECTED = new Set([
   'store.incomplete',

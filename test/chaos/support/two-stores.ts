@@ -26,7 +26,12 @@ const HOUR = 3_600_000;
  * The test clock does not advance during an operation, so an operation that waits for a prune never times
  * out.
  */
-export const PACE: DeletionTimings = { graceMs: 48 * HOUR, backupMs: 24 * HOUR, freshMs: 10, settledMs: 30 };
+export const PACE: DeletionTimings = {
+  graceMs: 48 * HOUR,
+  maxBackupMs: 24 * HOUR,
+  maxListingAgeMs: 10,
+  deletionWindowMs: 30,
+};
 
 export type Place = 0 | 1;
 export const PLACES = [0, 1] as const;
@@ -276,7 +281,7 @@ async function readFileContent(file: string): Promise<string> {
   const lines: string[] = [];
   for await (const entries of view.entries()) {
     const values: Uint8Array[] = [];
-    await view.read(entries, (at, value) => void (values[at] = Buffer.from(value)));
+    await view.readValues(entries, (at, value) => void (values[at] = Buffer.from(value)));
     lines.push(
       ...entries.map((entry, at) =>
         formatContentLine(entry.key, entry.createRevision, entry.modRevision, entry.version, values[at]!),

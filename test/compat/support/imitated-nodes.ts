@@ -77,11 +77,11 @@ export class ImitatedNodes {
     else this.#lostNodes.delete(name);
     const capacity = { cpu: '8', memory: '32Gi', pods: String(maxPods) };
     const conditions = [{ type: 'Ready', status: isLost ? 'Unknown' : 'True' }];
-    await this.#client.change(`/api/v1/nodes/${name}/status`, {
+    await this.#client.mergePatch(`/api/v1/nodes/${name}/status`, {
       status: { capacity, allocatable: capacity, conditions },
     });
     const taints = isLost ? [{ key: 'node.kubernetes.io/unreachable', effect: 'NoSchedule' }] : null;
-    await this.#client.change(`/api/v1/nodes/${name}`, { spec: { taints } });
+    await this.#client.mergePatch(`/api/v1/nodes/${name}`, { spec: { taints } });
   }
 
   async #reconcile(): Promise<void> {
@@ -153,12 +153,12 @@ export class ImitatedNodes {
       const verdict = members.length === 3 ? this.verification : 'Running';
       const phase = metadata.name.includes('-verify-') ? verdict : 'Succeeded';
       if (['Pending', 'Running'].includes(status.phase!) && phase !== status.phase)
-        await this.#client.change(`${path}/status`, { status: { phase } });
+        await this.#client.mergePatch(`${path}/status`, { status: { phase } });
     } else {
       const isHealthy = !hangs && !mounted.some((name) => this.damagedVolumes.has(name));
       const conditions = [{ type: 'Ready', status: isHealthy ? 'True' : 'False' }];
       if (status.phase === 'Pending' || isReady(pod) !== isHealthy)
-        await this.#client.change(`${path}/status`, { status: { phase: 'Running', conditions } });
+        await this.#client.mergePatch(`${path}/status`, { status: { phase: 'Running', conditions } });
     }
   }
 }

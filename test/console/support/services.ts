@@ -5,7 +5,7 @@ import path from 'node:path';
 import { newApiKey } from '@etcd-kloset/platform';
 import {
   type EtcdTools,
-  freePorts,
+  reserveFreePorts,
   sharedFixture,
   requireChromium,
   requireEtcd,
@@ -82,7 +82,7 @@ export async function startServices(
   flags: readonly string[] = [],
   givenPort?: number,
 ): Promise<Services> {
-  const port = givenPort ?? (await freePorts(1))[0]!;
+  const port = givenPort ?? (await reserveFreePorts(1))[0]!;
   const child = spawn(
     process.execPath,
     [path.resolve('apps/embedded/dist/main.js'), ...flags, '--state', state, '--listen', `127.0.0.1:${port}`],
@@ -97,7 +97,7 @@ export async function startServices(
     },
   );
   const reaper = startReaper('');
-  reaper.watch(child.pid!);
+  reaper.killOnExit(child.pid!);
   const closed = once(child, 'close');
   const address = `http://127.0.0.1:${port}`;
   const ready = flags.includes('--demo') ? 'sign in with' : `${address}/docs`;
@@ -116,7 +116,7 @@ export async function startServices(
     async stop() {
       child.kill('SIGINT');
       await closed;
-      reaper.dismiss();
+      reaper.cancelCleanup();
     },
   };
 }

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { Agent, request as httpRequest } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { hasRole, newApiKey, type Role } from '@etcd-kloset/platform';
-import { describeWith, freePorts, requireRedis } from '@etcd-kloset/testing';
+import { describeWith, reserveFreePorts, requireRedis } from '@etcd-kloset/testing';
 import { type Document, fetchOpenApiDocument } from '../support/fuzz/document.ts';
 import { TestSystem } from '../support/services/test-system.ts';
 
@@ -53,7 +53,7 @@ await describeWith(requireRedis(), 'every API route', (redisServer) => {
   };
 
   beforeAll(async () => {
-    const [port, unusedPort] = await freePorts(2);
+    const [port, unusedPort] = await reserveFreePorts(2);
     cluster = { store: 'main', endpoints: [`http://127.0.0.1:${unusedPort!}`], labels: { team: 'blue' } };
     const keys = Object.entries(KEYS).map(([name, key]) => {
       const { token, hash } = newApiKey(name);

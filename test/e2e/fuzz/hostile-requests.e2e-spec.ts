@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
-import { describeWith, freePorts, requireRedis } from '@etcd-kloset/testing';
+import { describeWith, reserveFreePorts, requireRedis } from '@etcd-kloset/testing';
 import {
   ADDRESSES,
   BODIES,
@@ -28,7 +28,7 @@ await describeWith(requireRedis(), 'hostile requests', (redisServer) => {
   let api: ServiceProcess;
 
   beforeAll(async () => {
-    const [unusedPort] = await freePorts(1);
+    const [unusedPort] = await reserveFreePorts(1);
     system = await TestSystem.start({
       redisServer,
       stores: ['main'],

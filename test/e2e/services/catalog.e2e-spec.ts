@@ -43,7 +43,7 @@ async function recreate(cluster: BackedUpCluster): Promise<void> {
   await member.kill();
   await member.removeData();
   await member.start({ extraFlags: ['--initial-cluster', `${member.name}=${member.peerUrl}`] });
-  cluster.client = await cluster.etcd.client();
+  cluster.client = await cluster.etcd.createClient();
 }
 
 async function listChunks({ store }: BackedUpCluster): Promise<string[]> {

@@ -9,7 +9,7 @@ import { bodyOf } from '@etcd-kloset/client';
 import {
   describeWith,
   EtcdCluster,
-  freePorts,
+  reserveFreePorts,
   requireEtcd,
   requireRedis,
   RestoredEtcd,
@@ -58,7 +58,7 @@ await describeWith(requireEtcd('3.5'), 'the all-in-one process with its embedded
       },
     );
     running = child;
-    reaper.watch(child.pid!);
+    reaper.killOnExit(child.pid!);
     child.stderr.setEncoding('utf8').on('data', (piece: string) => (output += piece));
     while (!output.includes('etcd-kloset is running')) {
       // Wait for stderr to close rather than for the exit code, because the last output can arrive later.
@@ -74,7 +74,7 @@ await describeWith(requireEtcd('3.5'), 'the all-in-one process with its embedded
     const exit = once(running!, 'exit') as Promise<[number | null]>;
     running!.kill(signal);
     const [code] = await exit;
-    reaper.forget(running!.pid!);
+    reaper.unregisterProcess(running!.pid!);
     running = undefined;
     return code;
   }
@@ -83,9 +83,9 @@ await describeWith(requireEtcd('3.5'), 'the all-in-one process with its embedded
   const isAlive = (pid: number): boolean => existsSync(`/proc/${pid}`);
 
   beforeAll(async () => {
-    [port] = (await freePorts(1)) as [number];
+    [port] = (await reserveFreePorts(1)) as [number];
     etcd = await EtcdCluster.start();
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     await client.txn(
       Array.from({ length: 100 }, (_, i) => ({
         key: `/registry/configmaps/default/c-${i}`,
@@ -95,7 +95,7 @@ await describeWith(requireEtcd('3.5'), 'the all-in-one process with its embedded
   });
   afterAll(async () => {
     if (running !== undefined) await end('SIGKILL');
-    reaper.dismiss();
+    reaper.cancelCleanup();
     await etcd.stop();
   });
 
@@ -115,7 +115,7 @@ await describeWith(requireEtcd('3.5'), 'the all-in-one process with its embedded
     const download = await callApi(api, 'GET', '/v1/snapshots/latest/download?cluster=mine');
     await writeFile(file, Buffer.from(await download.arrayBuffer()));
     const restored = await RestoredEtcd.fromFile(tools, file);
-    const live = await (await etcd.client()).hashKV(BigInt(revision));
+    const live = await (await etcd.createClient()).hashKV(BigInt(revision));
     expect((await restored.client.hashKV(BigInt(revision))).hash).toBe(live.hash);
     await restored.stop();
   });

@@ -42,7 +42,10 @@ await describeWith(requireEtcd('3.5'), 'a store with a temporary outage', () => 
     [etcd, small] = (await Promise.all([1, 2].map(() => EtcdCluster.start()))) as [EtcdCluster, EtcdCluster];
     // The first cluster exceeds the staging limit per backup. The second exceeds the free space on the full
     // disk.
-    await Promise.all([fillRandom(await etcd.client(), 36 * MIB), fillRandom(await small.client(), 4 * MIB)]);
+    await Promise.all([
+      fillRandom(await etcd.createClient(), 36 * MIB),
+      fillRandom(await small.createClient(), 4 * MIB),
+    ]);
     disk = mountSmallDisk(16);
     const definition = (store: string, { endpoints } = small) => ({ store, endpoints: [...endpoints] });
     system = await TestSystem.start({

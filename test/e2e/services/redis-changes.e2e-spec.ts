@@ -53,7 +53,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'running s
   ): Promise<void> {
     await Promise.all(CLUSTERS.map((cluster) => backupThroughApi(system, cluster)));
     const writer = services.find(({ service }) => service === 'storage-writer')!;
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     let revision = 0n;
     for (let key = 0; key < 20; key++) revision = await client.put(`key-${key}`, randomBytes(100_000));
     writer.pause();
@@ -81,7 +81,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'running s
     const group = await RedisSentinels.start(program, { password: 'secret' });
     try {
       await expectBackupsToSurvive(await start(group.url), () => group.master.kill());
-      expect(await group.replica.log()).toContain('MASTER MODE enabled');
+      expect(await group.replica.readLogTail()).toContain('MASTER MODE enabled');
     } finally {
       await group.stop();
     }

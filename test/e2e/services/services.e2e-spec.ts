@@ -16,7 +16,7 @@ import {
   describeWith,
   EtcdClient,
   EtcdCluster,
-  fillKube,
+  fillEtcdWithKubeObjects,
   type KubeState,
   requireEtcd,
   requireRedis,
@@ -66,13 +66,13 @@ await describeWith(requireEtcd('3.5'), 'an API with two workers of each kind', (
       EtcdCluster.start(),
       EtcdCluster.start({ members: 3, tls: 'mutual', auth: true }),
     ]);
-    clients = { single: await single.client(), three: await three.client() };
-    state = await fillKube(clients.single, { targetBytes: 3 * MIB });
+    clients = { single: await single.createClient(), three: await three.createClient() };
+    state = await fillEtcdWithKubeObjects(clients.single, { targetBytes: 3 * MIB });
     const pods = Array.from({ length: 100 }, (_, i) => ({
       key: `/registry/pods/default/p-${i}`,
       value: Buffer.from(`pod ${i}`),
     }));
-    for (const client of [clients.three, await small.client()]) await client.txn(pods);
+    for (const client of [clients.three, await small.createClient()]) await client.txn(pods);
     const passwordFile = path.join(folder, 'password');
     writeFileSync(passwordFile, ROOT.password, { mode: 0o600 });
     const ofSingle = { store: 'main', endpoints: [...single.endpoints] };
@@ -233,7 +233,7 @@ await describeWith(requireEtcd('3.5'), 'an API with two workers of each kind', (
     const earlier = await ask();
     while ((await getJson<{ step: string }>(system, `/v1/jobs/${earlier}`)).step !== 'commit')
       await sleep(50);
-    await (await small.client()).put('/before-the-upgrade', 'yes');
+    await (await small.createClient()).put('/before-the-upgrade', 'yes');
     const later = await ask();
     expect(await ask({ labels: { why: 'upgrade' } })).toBe(later);
     await puts.resume();

@@ -17,7 +17,7 @@ import { openStorage } from '@etcd-kloset/storage';
 import {
   describeWith,
   EtcdCluster,
-  freePorts,
+  reserveFreePorts,
   requireEtcd,
   requireRedis,
   TcpProxy,
@@ -62,12 +62,12 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
       EtcdCluster.start(),
       EtcdCluster.start({ members: 2 }),
     ]);
-    await fillRandom(await large.client(), TWO_CHUNKS);
-    await fillRandom(await small.client(), MIB);
+    await fillRandom(await large.createClient(), TWO_CHUNKS);
+    await fillRandom(await small.createClient(), MIB);
     proxy = await TcpProxy.start(Number(new URL(large.endpoints[0]!).port));
     const definition = ({ endpoints }: EtcdCluster) => ({ store: 'main', endpoints: [...endpoints] });
     const slow = { store: 'main', endpoints: [`127.0.0.1:${proxy.port}`], onlyEndpoints: true };
-    const [closedPort] = await freePorts(1);
+    const [closedPort] = await reserveFreePorts(1);
     const named = (names: readonly string[], as: typeof slow | ReturnType<typeof definition>) =>
       Object.fromEntries(names.map((name) => [name, as]));
     system = await TestSystem.start({
@@ -266,7 +266,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
     'succeeds although Redis is %s',
     async (how, injectFault) => {
       // Write new data in each case, so that chunks are in flight during the fault.
-      await fillRandom(await small.client(), MIB, how);
+      await fillRandom(await small.createClient(), MIB, how);
       const some = await Promise.all(NAMES.map((name) => add(name)));
       await some[0]!.waitUntil((job) => job.data.attempt !== undefined);
       await injectFault();
@@ -278,7 +278,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
 
   it('is finished or requeued by workers that shut down, without using up an attempt', async () => {
     // Slow the stream down enough for a replacement worker to start.
-    proxy.slow({ bytesPerSecond: 3 * MIB });
+    proxy.setLinkSpeed({ bytesPerSecond: 3 * MIB });
     const some = await Promise.all(HANDED_OVER.map((name) => add(name)));
     await some[0]!.waitUntil((job) => job.data.attempt !== undefined);
     const exits: (number | null)[] = [];

@@ -3,7 +3,13 @@ import { access, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { importFile } from '@etcd-kloset/backup';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { listChunksNeededByRecord, openSnapshot, planThaw, thaw, type AskedThaw } from '@etcd-kloset/restore';
+import {
+  listChunksNeededByRecord,
+  openSnapshot,
+  planThaw,
+  requestThawForPlan,
+  type AskedThaw,
+} from '@etcd-kloset/restore';
 import {
   chunkName,
   listClusterObjects,
@@ -227,12 +233,12 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
     const [thawing, ...stillFrozen] = rest as [ObjectInfo, ...ObjectInfo[]];
     // This retrieval completes immediately.
     await cold!.thaw(thawed.name, { tier: 'standard', days: 3 });
-    expect(await cold!.warmth(thawed.name)).toMatchObject({ state: 'thawed' });
+    expect(await cold!.getRetrievalState(thawed.name)).toMatchObject({ state: 'thawed' });
     // This retrieval stays in progress until the test lets it complete.
-    await moto.thawAfter(1);
+    await moto.setPollsUntilThawed(1);
     await cold!.thaw(thawing.name, { tier: 'standard', days: 3 });
-    while ((await cold!.warmth(thawing.name))?.state !== 'thawing');
-    await moto.thawAfter(1_000_000);
+    while ((await cold!.getRetrievalState(thawing.name))?.state !== 'thawing');
+    await moto.setPollsUntilThawed(1_000_000);
 
     const sum = (objects: readonly ObjectInfo[]) => ({
       objects: objects.length,
@@ -297,7 +303,7 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
   it('requests all retrievals at once, reports their progress, and then restores the data', async () => {
     const { frozen: left } = (await frozen()).thaw;
     // Make moto report the retrievals as in progress at first, and as complete on later polls.
-    await moto.thawAfter(1);
+    await moto.setPollsUntilThawed(1);
     const asked = await frozen('--thaw', 'standard', '--thaw-days', '2');
     expect(asked.thaw.asked).toEqual({ asked: left.objects, underWay: 0, readable: 0 });
     expect(asked.thaw.frozen.objects).toBe(0);
@@ -352,7 +358,9 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
       cluster,
       listChunksNeededByRecord(await readRecordWithoutDecrypting(cluster, after.summary.id)),
     );
-    expect((await thaw(storage, plan, { tier: 'bulk', days: 1 })).asked).toBe(plan.frozen.objects);
+    expect((await requestThawForPlan(storage, plan, { tier: 'bulk', days: 1 })).asked).toBe(
+      plan.frozen.objects,
+    );
   });
 
   it('with a missing chunk retrieves nothing for a restore, but still copies the other snapshots', async () => {

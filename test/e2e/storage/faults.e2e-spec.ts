@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import {
   describeWith,
-  freePorts,
+  reserveFreePorts,
   type HttpFault,
   HttpFaults,
   type HttpPlan,
@@ -46,7 +46,7 @@ beforeAll(async () => {
 });
 
 it('init stops retrying at a closed S3 port and reports the cause', async () => {
-  const url = `s3://bucket/store?endpoint=http://127.0.0.1:${(await freePorts(1))[0]!}`;
+  const url = `s3://bucket/store?endpoint=http://127.0.0.1:${(await reserveFreePorts(1))[0]!}`;
   const keys = {
     AWS_ACCESS_KEY_ID: 'id',
     AWS_SECRET_ACCESS_KEY: 'secret',
@@ -164,7 +164,7 @@ const MIDDLE = 400_000;
 function defineNetworkFaultTests(far: () => RemoteStore): void {
   it('fails with the cause when an outage exceeds the retry timeout', async () => {
     const { store, line, at } = far();
-    line.resetAfter(MIDDLE, 'refuse');
+    line.resetAfterBytes(MIDDLE, 'refuse');
     expectFailure(
       await store.backUp({ patience: '1s', at }),
       /refuses connections|(reset|closed) the connection/,
@@ -174,18 +174,18 @@ function defineNetworkFaultTests(far: () => RemoteStore): void {
 
   it('survives a short outage and a slow connection that is reset during a transfer', async () => {
     const { store, line, at, spoil } = far();
-    line.cut('refuse');
-    line.slow({ delayMs: 15, bytesPerSecond: 10_000_000 });
+    line.interruptNetwork('refuse');
+    line.setLinkSpeed({ delayMs: 15, bytesPerSecond: 10_000_000 });
     const running = store.startBackup({ patience: '60s', at });
     await waitForRetry(running);
     spoil?.();
     await line.heal();
-    line.resetAfter(MIDDLE);
+    line.resetAfterBytes(MIDDLE);
     const { code, stderr } = await running.result;
     expect({ code, stderr }).toMatchObject({ code: 0 });
-    line.resetAfter(MIDDLE);
+    line.resetAfterBytes(MIDDLE);
     expect(await store.restore({ patience: '60s', at })).toMatchObject({ code: 0 });
-    line.slow({ delayMs: 0, bytesPerSecond: undefined });
+    line.setLinkSpeed({ delayMs: 0, bytesPerSecond: undefined });
   });
 }
 

@@ -35,7 +35,7 @@ await describeWith(Promise.all([requireSshd(), requireEtcd()]), 'a full store', 
     };
     await runJson(['init', '--generate-identity', key], env);
     const backUp = async () => {
-      const client = await etcd.client();
+      const client = await etcd.createClient();
       await client.compact(await client.put('key', randomBytes(500_000)), true);
       return runCommand(['backup', '--json', '--cluster', 'prod', '--endpoints', etcd.endpoints.join()], env);
     };

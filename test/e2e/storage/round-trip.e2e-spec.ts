@@ -97,7 +97,7 @@ await describeWith(tools, 'a store', ([etcd, motoProgram, minioProgram, sshd, az
     addresses.set('MinIO', `${minio.url('kloset', 'prod')}&profile=two`);
     addresses.set('Azurite', `${azurite.url('kloset', 'prod')}&account-key-file=${file('azure.key')}`);
 
-    const client = await cluster.client();
+    const client = await cluster.createClient();
     for (let i = 0; i < 300; i++) await client.put(`/registry/pods/pod-${i % 90}`, `status ${i} `.repeat(40));
     await client.delete('/registry/pods/pod-7');
     await client.compact(200n, true);

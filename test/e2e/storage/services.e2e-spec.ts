@@ -52,7 +52,7 @@ await describeWith(tools, 'services with stores on disk, S3, SFTP and Azure', (p
     ]);
     await minio.makeBucket('kloset');
     await azurite.makeContainer('kloset');
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     await client.txn(
       Array.from({ length: 100 }, (_, i) => ({ key: `/registry/pods/${i}`, value: `pod ${i}` })),
     );
@@ -126,7 +126,7 @@ await describeWith(tools, 'services with stores on disk, S3, SFTP and Azure', (p
     }
   }
   const liveHash = async ({ revision }: BackupResult): Promise<number> =>
-    (await (await etcd.client()).hashKV(BigInt(revision))).hash;
+    (await (await etcd.createClient()).hashKV(BigInt(revision))).hash;
 
   async function copyStates(snapshot: string): Promise<Record<string, string>> {
     const params = { query: { store: 'disk' } };

@@ -39,7 +39,7 @@ export class BackedUpCluster {
     return new BackedUpCluster(
       name,
       etcd,
-      await etcd.client(),
+      await etcd.createClient(),
       store ?? (await makeServicesStore(folder, 'store')),
       folder,
     );
@@ -127,7 +127,7 @@ export class BackedUpCluster {
       ...['--initial-cluster-token', token ?? 'etcd-cluster'],
     ]);
     await member.start();
-    this.client = await this.etcd.client();
+    this.client = await this.etcd.createClient();
   }
 
   async #isWatched(): Promise<boolean> {

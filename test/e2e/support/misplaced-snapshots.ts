@@ -6,7 +6,7 @@ import {
   newTimestampedId,
   openCredentialFile,
   openStore,
-  putMarker,
+  putMarkerUnlessValidExists,
   readSnapshot,
   snapshotRecordName,
 } from '@etcd-kloset/kloset';
@@ -50,7 +50,7 @@ export async function markForgotten({ name, store, folder }: BackedUpCluster, id
   try {
     const opened = await openStore(storage);
     const ring = await openCredentialFile(opened, keyFile, 'keeper', () => undefined);
-    await putMarker(clusterByName(opened, ring, name), 'forgotten', id, {}, new Date());
+    await putMarkerUnlessValidExists(clusterByName(opened, ring, name), 'forgotten', id, {}, new Date());
   } finally {
     await storage.close();
   }

@@ -225,8 +225,8 @@ async function followUpTo(cluster: Cluster, endpoints: readonly string[], revisi
     connection: { endpoints },
     everyMs: 50,
     signal: stop.signal,
-    inStore: (work) => work(cluster),
-    backUp: () => Promise.reject(new Error('The follower must continue from the snapshot.')),
+    withStoredCluster: (work) => work(cluster),
+    takeFullSnapshot: () => Promise.reject(new Error('The follower must continue from the snapshot.')),
   });
   const stored = eventually('the follower stores the writes', 60_000, async () =>
     (await readSegmentOutlines(cluster, new Date(1))).some(({ to }) => to >= revision)

@@ -53,7 +53,7 @@ export function defineStoreLifeCycle(getServer: () => S3Server): void {
 
   /** Replaces all keys by 3 MB that do not compress, so that the upload expects 100 Continue. */
   async function changeAndBackUp(): Promise<void> {
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     let revision = 0n;
     for (const key of ['a', 'b', 'c']) revision = await client.put(key, randomBytes(1_000_000));
     await client.compact(revision, true);
@@ -67,7 +67,7 @@ export function defineStoreLifeCycle(getServer: () => S3Server): void {
     await json('restore', ...words, '--output', output);
     const restored = await RestoredEtcd.fromFile(etcd.tools, output);
     try {
-      const { hash } = await (await etcd.client()).hashKV(BigInt(revision));
+      const { hash } = await (await etcd.createClient()).hashKV(BigInt(revision));
       expect((await restored.client.hashKV(BigInt(revision))).hash).toBe(hash);
     } finally {
       await restored.stop();
@@ -96,7 +96,7 @@ export function defineStoreLifeCycle(getServer: () => S3Server): void {
     let messages = '';
     follower.process.stderr!.on('data', (text: Buffer) => (messages += String(text)));
     await pollUntil(() => /after revision/.test(messages) || follower.process.exitCode !== null);
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     const revision = Number(await client.put('d', 'only in the change log'));
     await client.put('d', 'later');
     await pollUntil(
@@ -132,7 +132,7 @@ export function defineStoreLifeCycle(getServer: () => S3Server): void {
     expect(await listNames(/\/snapshots\//)).toEqual([expect.stringContaining(snapshots[3]!.snapshot)]);
     await json('keys', 'keeper', '--output', file('maintenance.key'));
     const ring = createCredentialRing((await readCredentialFile(file('maintenance.key'))).credential);
-    const pace = { graceMs: 0, backupMs: 0, freshMs: 60_000, settledMs: 300_000 };
+    const pace = { graceMs: 0, maxBackupMs: 0, maxListingAgeMs: 60_000, deletionWindowMs: 300_000 };
     const store = { ...(await openStore(storage)), pace };
     let freedBytes = 0;
     // An object that was written in the same second as its deletion list needs a second list.

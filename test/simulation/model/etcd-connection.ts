@@ -43,7 +43,7 @@ export async function connectEtcd({ signal }: EtcdConnection): Promise<EtcdClien
     options as never,
   );
   client.checkV2Data = () => Promise.resolve('none');
-  client.quotaBytes = () => Promise.resolve(undefined);
+  client.readQuotaBytes = () => Promise.resolve(undefined);
   client.streamSnapshot = async (_member, onBlob) => {
     const file = await connection.send(() => connection.snapshot());
     await onBlob(file);

@@ -22,7 +22,7 @@ export class AccessGuard implements CanActivate {
     if (route.role === 'public') {
       if (route.uncounted !== true) await this.rateLimits.chargeAddress(request);
     } else {
-      context.principal = await this.auth.requireCaller(request);
+      context.principal = await this.auth.authenticateOrThrottle(request);
       await this.rateLimits.chargeCaller(context.principal, http.getResponse<Response>());
       requireAccess(context.principal, route.role, route);
     }
@@ -48,7 +48,7 @@ export function createAdminPageGuard({ config }: Boot, auth: AuthService, rateLi
   return async (request: Request, response: Response, next: NextFunction): Promise<void> => {
     const context = getRequestContext(request);
     try {
-      context.principal = await auth.requireCaller(request, { allowBasic: true });
+      context.principal = await auth.authenticateOrThrottle(request, { allowBasic: true });
     } catch (error) {
       response.setHeader('WWW-Authenticate', 'Basic realm="etcd-kloset", charset="UTF-8"');
       throw error;

@@ -22,6 +22,6 @@ export class ApiKeysService {
   }
 
   findPrincipalByHash(hash: string): Principal | undefined {
-    return this.#current().withHash(hash);
+    return this.#current().findPrincipalByHash(hash);
   }
 }

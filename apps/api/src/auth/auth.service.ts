@@ -51,17 +51,17 @@ export class AuthService {
 
   /** For pages that a browser opens: the key may also be the password of HTTP basic authentication. */
   async identifyBrowser(request: Request): Promise<Caller | undefined> {
-    const basic = /^Basic +([A-Za-z0-9+/=]+)$/i.exec(request.headers.authorization ?? '')?.[1];
-    if (basic === undefined) return this.identifyCaller(request);
-    const text = Buffer.from(basic, 'base64').toString('utf8');
-    const password = text.slice(text.indexOf(':') + 1);
-    const principal = text.includes(':') ? this.apiKeys.authenticate(password) : undefined;
+    const encodedCredentials = /^Basic +([A-Za-z0-9+/=]+)$/i.exec(request.headers.authorization ?? '')?.[1];
+    if (encodedCredentials === undefined) return this.identifyCaller(request);
+    const userAndPassword = Buffer.from(encodedCredentials, 'base64').toString('utf8');
+    const password = userAndPassword.slice(userAndPassword.indexOf(':') + 1);
+    const principal = userAndPassword.includes(':') ? this.apiKeys.authenticate(password) : undefined;
     if (principal === undefined) throw unauthenticatedError(WRONG_KEY);
     return { principal };
   }
 
   /** Unauthenticated requests are rate-limited by address, so that they never use up the limit of a valid key. */
-  async requireCaller(request: Request, { allowBasic = false } = {}): Promise<Principal> {
+  async authenticateOrThrottle(request: Request, { allowBasic = false } = {}): Promise<Principal> {
     try {
       const caller = await (allowBasic ? this.identifyBrowser(request) : this.identifyCaller(request));
       if (caller === undefined) throw unauthenticatedError();

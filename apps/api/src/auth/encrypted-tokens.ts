@@ -6,7 +6,7 @@ export interface Tokens {
   /** @param endsAt when the token expires, in milliseconds since 1970 */
   encrypt(content: JWTPayload, endsAt: number): Promise<string>;
   /** Decrypts a token. Undefined if it has expired or was not issued with the same key. */
-  open(token: string): Promise<JWTPayload | undefined>;
+  decrypt(token: string): Promise<JWTPayload | undefined>;
 }
 
 const ENCRYPTION = { alg: 'dir', enc: 'A256GCM' };
@@ -25,7 +25,7 @@ export function createTokenCipher(signingKey: KeyObject | undefined, purpose: st
         .setProtectedHeader(ENCRYPTION)
         .setExpirationTime(Math.floor(endsAt / 1000))
         .encrypt(key),
-    async open(token) {
+    async decrypt(token) {
       try {
         const { payload } = await jwtDecrypt(token, key, {
           keyManagementAlgorithms: [ENCRYPTION.alg],

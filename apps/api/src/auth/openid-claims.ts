@@ -61,8 +61,8 @@ export function listMatchingGroups(claims: Claims, { groups, groupsClaim }: Prov
       },
     );
   }
-  const names = Object.keys(claims).sort().join(', ');
+  const claimNamesText = Object.keys(claims).sort().join(', ');
   throw new ApiError('auth.no-group', 'The provider reported no groups for you.', {
-    advice: `Ask the operator of etcd-kloset to check api.openid.groupsClaim and scopes. The groups are expected in the claim ${groupsClaim}, and the provider sent: ${names}.`,
+    advice: `Ask the operator of etcd-kloset to check api.openid.groupsClaim and scopes. The groups are expected in the claim ${groupsClaim}, and the provider sent: ${claimNamesText}.`,
   });
 }

@@ -28,19 +28,19 @@ export interface OpenId {
    * @returns the provider's URL, and the encrypted state for the browser's cookie
    * @throws ApiError `openid.unreachable`
    */
-  begin(back: string): Promise<{ readonly url: string; readonly begun: string }>;
+  beginSignIn(back: string): Promise<{ readonly url: string; readonly signInToken: string }>;
   /**
    * Completes a sign-in.
    *
    * @param search the query string of the callback URL
    * @throws ApiError `openid.unreachable`, `auth.sign-in-failed`, `auth.no-group`
    */
-  finish(signInToken: string, search: string): Promise<SignedIn>;
+  finishSignIn(signInToken: string, search: string): Promise<SignedIn>;
 }
 
 interface SignedIn {
   readonly person: Person;
-  readonly back: string;
+  readonly returnFragment: string;
   /**
    * The URL that ends the provider's own session (RP-Initiated Logout). Present if that is configured and the provider
    * offers it.
@@ -59,12 +59,12 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
   const { issuer, scopes } = provider;
   const homeUrl = `${publicUrl.replace(/\/$/, '')}/`;
   const callbackUrl = `${homeUrl}v1/session/openid/callback`;
-  const tokens = createTokenCipher(definitionKeys.signing, 'sign-in');
+  const tokenCipher = createTokenCipher(definitionKeys.signing, 'sign-in');
   // Fail at startup if the client secret is unreadable.
   readClientSecret(provider);
   return {
     name: provider.name ?? new URL(issuer).host,
-    async begin(back) {
+    async beginSignIn(back) {
       const { buildAuthorizationUrl, randomNonce, randomPKCECodeVerifier, randomState } =
         await importOpenIdClient();
       const [state, nonce, verifier] = [randomState(), randomNonce(), randomPKCECodeVerifier()];
@@ -76,11 +76,14 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
         code_challenge: createHash('sha256').update(verifier).digest('base64url'),
         code_challenge_method: 'S256',
       });
-      const signInToken = await tokens.encrypt({ state, nonce, verifier, back }, Date.now() + SIGN_IN_MS);
-      return { url: url.href, begun: signInToken };
+      const signInToken = await tokenCipher.encrypt(
+        { state, nonce, verifier, back },
+        Date.now() + SIGN_IN_MS,
+      );
+      return { url: url.href, signInToken };
     },
-    async finish(signInToken, search) {
-      const signInState = await tokens.open(signInToken);
+    async finishSignIn(signInToken, search) {
+      const signInState = await tokenCipher.decrypt(signInToken);
       if (signInState === undefined) throw signInExpiredError(publicUrl);
       const { state, nonce, verifier, back: returnFragment } = signInState as Record<string, string>;
       const { authorizationCodeGrant, buildEndSessionUrl } = await importOpenIdClient();
@@ -109,7 +112,7 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
                 post_logout_redirect_uri: homeUrl,
               }).href
             : undefined;
-        return { person, back: returnFragment!, signOutUrl };
+        return { person, returnFragment: returnFragment!, signOutUrl };
       } catch (error) {
         throw error instanceof ApiError ? error : toSignInError(error, provider);
       }
@@ -162,7 +165,7 @@ async function discoverProvider(provider: Provider, method?: Method): Promise<Co
     (sendsSecretInBody ? ClientSecretPost(secret) : ClientSecretBasic(secret))(server, ...rest);
   };
   // The configuration allows an http: issuer only on loopback.
-  const execute = issuer.startsWith('http:') ? [allowInsecureRequests] : [];
+  const discoveryHooks = issuer.startsWith('http:') ? [allowInsecureRequests] : [];
   try {
     return await discovery(
       new URL(issuer),
@@ -171,7 +174,7 @@ async function discoverProvider(provider: Provider, method?: Method): Promise<Co
       secret === undefined ? None() : authenticateWithSecret,
       {
         timeout: PROVIDER_TIMEOUT_SECONDS,
-        execute,
+        execute: discoveryHooks,
         [customFetch]: (url: string, request: object) => outboundFetch(url, request),
       },
     );

@@ -15,8 +15,8 @@ const MINUTE_S = 60;
 @Injectable()
 export class RateLimitService {
   readonly #requestsPerMinute: number;
-  readonly #byKey: ReturnType<typeof createLimiter>;
-  readonly #byAddress: ReturnType<typeof createLimiter>;
+  readonly #consumeForCaller: ReturnType<typeof createLimiter>;
+  readonly #consumeForAddress: ReturnType<typeof createLimiter>;
 
   constructor(
     @Inject(BOOT) { config }: Boot,
@@ -25,20 +25,20 @@ export class RateLimitService {
   ) {
     const { requestsPerMinute, unauthenticatedPerMinute } = config.api.rateLimit;
     this.#requestsPerMinute = requestsPerMinute;
-    this.#byKey = createLimiter('key', requestsPerMinute, redis, redisMonitor);
-    this.#byAddress = createLimiter('address', unauthenticatedPerMinute, redis, redisMonitor);
+    this.#consumeForCaller = createLimiter('key', requestsPerMinute, redis, redisMonitor);
+    this.#consumeForAddress = createLimiter('address', unauthenticatedPerMinute, redis, redisMonitor);
   }
 
   /** Counts an unauthenticated request against its address. @throws ApiError `http.too-many` */
   async chargeAddress(request: Request): Promise<void> {
-    await this.#byAddress(request.ip ?? 'unknown');
+    await this.#consumeForAddress(request.ip ?? 'unknown');
   }
 
   /**
    * Counts a request against its caller, and sets the `RateLimit-*` headers. @throws ApiError `http.too-many`
    */
   async chargeCaller({ name }: Principal, response: Response): Promise<void> {
-    const { remainingPoints, msBeforeNext } = await this.#byKey(name);
+    const { remainingPoints, msBeforeNext } = await this.#consumeForCaller(name);
     response.set({
       'RateLimit-Limit': String(this.#requestsPerMinute),
       'RateLimit-Remaining': String(remainingPoints),

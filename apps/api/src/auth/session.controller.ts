@@ -77,8 +77,8 @@ export class SessionController {
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<undefined>> {
     const returnFragment = /^#[\x21-\x7e]*$/.test(query.return ?? '') ? query.return! : '';
-    const { url, begun } = await this.#requireOpenId().begin(returnFragment);
-    response.cookie(SIGN_IN_COOKIE, begun, {
+    const { url, signInToken } = await this.#requireOpenId().beginSignIn(returnFragment);
+    response.cookie(SIGN_IN_COOKIE, signInToken, {
       ...this.#buildPublicCookieOptions(request),
       sameSite: 'lax',
       maxAge: SIGN_IN_MS,
@@ -91,15 +91,14 @@ export class SessionController {
     @Req() request: Request,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<undefined>> {
-    const cookie = this.#buildPublicCookieOptions(request);
-    response.clearCookie(SIGN_IN_COOKIE, cookie);
+    const cookieOptions = this.#buildPublicCookieOptions(request);
+    response.clearCookie(SIGN_IN_COOKIE, cookieOptions);
     const { search } = new URL(request.originalUrl, 'http://here');
-    const {
-      person,
-      back: returnFragment,
-      signOutUrl,
-    } = await this.#requireOpenId().finish(readCookie(request, SIGN_IN_COOKIE) ?? '', search);
-    await this.sessions.startSession(person, response, cookie, signOutUrl);
+    const { person, returnFragment, signOutUrl } = await this.#requireOpenId().finishSignIn(
+      readCookie(request, SIGN_IN_COOKIE) ?? '',
+      search,
+    );
+    await this.sessions.startSession(person, response, cookieOptions, signOutUrl);
     // A relative URL from /v1/session/openid/callback to the console also works behind a proxy with a path
     // prefix.
     return seeOtherRedirect(`../../../${returnFragment}`);
@@ -132,7 +131,7 @@ export class SessionController {
     return {
       key: toCallerView(principal),
       endsAt: endsAt === undefined ? undefined : new Date(endsAt).toISOString(),
-      owner: this.boot.stores.names.filter((store) => this.boot.stores.can(store, 'decrypt')),
+      owner: this.boot.stores.names.filter((store) => this.boot.stores.hasKeyFor(store, 'decrypt')),
     };
   }
 }

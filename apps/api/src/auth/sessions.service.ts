@@ -48,10 +48,10 @@ export class SessionsService {
     this.#apiKeys = apiKeys;
     this.#redis = redis;
     this.#redisMonitor = redisMonitor;
-    const { signing } = boot.definitionKeys;
-    this.#tokens = createTokenCipher(signing, 'session');
-    this.#signOutTokens = createTokenCipher(signing, 'sign-out');
-    if (signing === undefined) {
+    const { signing: signingKey } = boot.definitionKeys;
+    this.#tokens = createTokenCipher(signingKey, 'session');
+    this.#signOutTokens = createTokenCipher(signingKey, 'sign-out');
+    if (signingKey === undefined) {
       boot.log.info(
         'Browser sessions are valid only on this replica, because definitions.signingKeyFile is not set.',
       );
@@ -111,7 +111,8 @@ export class SessionsService {
     const encryptedToken = await this.#redis.client
       .getdel(names.signOut(this.#redis.prefix, content.jti))
       .catch(() => null);
-    const signOutState = encryptedToken === null ? undefined : await this.#signOutTokens.open(encryptedToken);
+    const signOutState =
+      encryptedToken === null ? undefined : await this.#signOutTokens.decrypt(encryptedToken);
     return signOutState?.jti === content.jti ? (signOutState['signOutUrl'] as string) : undefined;
   }
 
@@ -130,7 +131,7 @@ export class SessionsService {
 
   async #readSessionCookie(request: Pick<Request, 'headers'>) {
     const token = readCookie(request, COOKIE);
-    const content = token === undefined ? undefined : await this.#tokens.open(token);
+    const content = token === undefined ? undefined : await this.#tokens.decrypt(token);
     return content as { readonly jti: string; readonly exp: number; readonly holder: Holder } | undefined;
   }
 

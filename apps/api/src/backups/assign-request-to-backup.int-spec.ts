@@ -59,13 +59,13 @@ await describeWith(requireRedis(), 'a backup request', (program) => {
     expect(await view(second)).toMatchObject({ state: 'queued', after: first.backup, dueAt: undefined });
     expect(await ask()).toMatchObject({ backup: second.backup, joined: true });
     expect(await take()).toBeUndefined();
-    expect((await line.findCurrent())?.id).toBe(first.backup);
+    expect((await line.findCurrentOrLastBackup())?.id).toBe(first.backup);
 
     await finish(running);
     const next = await take();
     expect(next?.id).toBe(second.backup);
     await finish(next);
-    expect(await line.findCurrent()).toBeUndefined();
+    expect(await line.findCurrentOrLastBackup()).toBeUndefined();
   });
 
   it('adds its labels and requester to a scheduled backup, and ends the jitter', async () => {

@@ -17,7 +17,12 @@ export class BackupsController {
     @Input() { params, headers, body }: InputOf<typeof routes.requestBackup>,
     @Caller() caller: Principal,
   ): Promise<Answer<AcceptedBackup>> {
-    const backup = await this.backups.request(caller, params.cluster, body ?? {}, headers['idempotency-key']);
+    const backup = await this.backups.queueBackup(
+      caller,
+      params.cluster,
+      body ?? {},
+      headers['idempotency-key'],
+    );
     return acceptedResponse(backup, { Location: `/v1/jobs/${backup.job.id}` });
   }
 

@@ -37,7 +37,7 @@ export class BackupsService {
   @Inject(IdempotencyService) private readonly idempotency!: IdempotencyService;
 
   /** Queues a backup of the cluster, or joins one that has not started yet. */
-  async request(
+  async queueBackup(
     caller: Principal,
     name: string,
     { labels, newCluster }: NonNullable<InputOf<typeof routes.requestBackup>['body']>,
@@ -145,7 +145,7 @@ const MAX_CHUNKS = 1000;
 /** Requests the cancellation of a backup. @throws ApiError `job.finished` */
 async function cancelBackup(
   redis: RedisHandle,
-  { chunks }: Pick<Queues, 'chunks'>,
+  { chunks: chunkQueues }: Pick<Queues, 'chunks'>,
   { job }: FoundJob,
 ): Promise<void> {
   const { backup } = job.data;
@@ -159,10 +159,12 @@ async function cancelBackup(
   await promoteJob(job);
   // No worker holds the backup while its chunks are processed. The first chunk job that notices the
   // cancellation fails, which fails the backup.
-  const { unprocessed = [] } = await job.getDependencies({ unprocessed: { count: MAX_CHUNKS } });
-  for (const key of unprocessed) {
-    const queue = chunks.find((each) => key.startsWith(each.toKey('')));
-    const chunk = await queue?.getJob(key.slice(queue.toKey('').length));
-    if (chunk !== undefined) await promoteJob(chunk);
+  const { unprocessed: pendingChildKeys = [] } = await job.getDependencies({
+    unprocessed: { count: MAX_CHUNKS },
+  });
+  for (const key of pendingChildKeys) {
+    const queue = chunkQueues.find((each) => key.startsWith(each.toKey('')));
+    const chunkJob = await queue?.getJob(key.slice(queue.toKey('').length));
+    if (chunkJob !== undefined) await promoteJob(chunkJob);
   }
 }

@@ -3,7 +3,7 @@ import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
-import { finalizeBackups } from './finalize-backups.ts';
+import { startBackupFinalizer } from './finalize-backups.ts';
 import { sweepStagingPeriodically } from './sweep-staging.ts';
 
 /** Finalizes finished backups and removes abandoned chunks from the staging area. */
@@ -16,7 +16,7 @@ export class BackupTasks extends BackgroundService implements OnApplicationShutd
   protected start(): BackgroundTask[] {
     const { redis, metrics, log } = this.boot;
     return [
-      finalizeBackups(
+      startBackupFinalizer(
         this.backgroundQueues,
         { redis, staging: this.staging, metrics, log },
         (store, cluster) => this.indexRefresh.indexReportedSnapshots({ store, cluster }),

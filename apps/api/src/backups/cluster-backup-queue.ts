@@ -56,7 +56,7 @@ export class ClusterBackupQueue {
    * @throws ApiError `job.too-many`
    */
   async enqueueOrJoin(request: RequestJob, delayMs: number): Promise<{ backup: string; joined: boolean }> {
-    const backup = await this.#withLock(async () => {
+    const backupId = await this.#withLock(async () => {
       if ((await this.#queue.getJob(request.request)) !== undefined) return request.request;
       const unfinishedJobs = await this.#listUnfinished();
       for (const job of unfinishedJobs) {
@@ -68,15 +68,15 @@ export class ClusterBackupQueue {
       // it by at most one.
       if (unfinishedJobs.length >= MAX_UNFINISHED_BACKUPS && !isUnlabelledScheduledRequest(request))
         throw tooManyBackupsError(request);
-      await this.#append(request, delayMs, unfinishedJobs.at(-1));
+      await this.#enqueueBackup(request, delayMs, unfinishedJobs.at(-1));
       return request.request;
     });
     await this.startNextIfReady();
-    return { backup, joined: backup !== request.request };
+    return { backup: backupId, joined: backupId !== request.request };
   }
 
   /** Returns the backup that is running or runs next. If there is none, returns the last (ended or cancelled) backup. */
-  async findCurrent(): Promise<QueuedJob | undefined> {
+  async findCurrentOrLastBackup(): Promise<QueuedJob | undefined> {
     const lastBackupId = await this.#readLastBackupId();
     if (lastBackupId === undefined) return undefined;
     const [firstJob] = await this.#listUnfinishedUpTo(lastBackupId);
@@ -98,17 +98,17 @@ export class ClusterBackupQueue {
    * Starts a waiting backup if no unfinished backup precedes it. This covers the jobs that `startNextIfReady` misses: it
    * follows the `after` links back from the last job, and that chain breaks when a job is removed by hand.
    */
-  async releaseIfFirst(job: QueuedJob): Promise<void> {
+  async startIfFirstInQueue(job: QueuedJob): Promise<void> {
     const [firstJob] = await this.#listUnfinishedUpTo(job.data.backup);
     if (firstJob?.id === job.id) await scheduleFirstQueuedBackup(job, false);
   }
 
-  async #append(request: RequestJob, delayMs: number, previous: QueuedJob | undefined): Promise<void> {
-    const { request: backup, trigger, labels, requestedBy, retryOf } = request;
+  async #enqueueBackup(request: RequestJob, delayMs: number, previous: QueuedJob | undefined): Promise<void> {
+    const { request: backupId, trigger, labels, requestedBy, retryOf } = request;
     const now = Date.now();
     const data: BackupJob = {
       version: 1,
-      backup,
+      backup: backupId,
       ...this.#place,
       trigger,
       labels,
@@ -119,8 +119,12 @@ export class ClusterBackupQueue {
       after: previous?.data.backup,
       step: 'read',
     };
-    await this.#queue.add('backup', data, { jobId: backup, delay: previous ? HOLD_MS : delayMs });
-    await claimRunning(this.#redis, { ...this.#place, backup, isAlive: () => Promise.resolve(false) });
+    await this.#queue.add('backup', data, { jobId: backupId, delay: previous ? HOLD_MS : delayMs });
+    await claimRunning(this.#redis, {
+      ...this.#place,
+      backup: backupId,
+      isAlive: () => Promise.resolve(false),
+    });
   }
 
   async #readLastBackupId(): Promise<string | undefined> {
@@ -166,9 +170,9 @@ export class ClusterBackupQueue {
     const { client } = this.#redis;
     const key = keys.dispatching(this.#redis.prefix, this.#place.store, this.#place.cluster);
     const token = randomUUID();
-    const tryLock = async (): Promise<boolean> =>
+    const tryAcquireDispatchLock = async (): Promise<boolean> =>
       (await orRedisError(client.set(key, token, 'PX', LOCK_MS, 'NX'))) !== null;
-    await pollUntil(tryLock, { intervalMs: LOCK_RETRY_MS });
+    await pollUntil(tryAcquireDispatchLock, { intervalMs: LOCK_RETRY_MS });
     try {
       return await work();
     } finally {
@@ -182,7 +186,7 @@ export class ClusterBackupQueue {
 export async function startUnblockedBackups(redis: RedisHandle, queue: BackupsQueue): Promise<void> {
   for (const job of (await orRedisError(queue.getDelayed())) as (QueuedJob | undefined)[]) {
     if (job !== undefined && waitsForEarlierBackup(job))
-      await new ClusterBackupQueue(redis, queue, job.data).releaseIfFirst(job);
+      await new ClusterBackupQueue(redis, queue, job.data).startIfFirstInQueue(job);
   }
 }
 

@@ -30,7 +30,7 @@ const BATCH = 100;
  * Makes sure that every finished backup gets its final event. It reacts to BullMQ's events, and also
  * reconciles finished jobs at startup and once a minute.
  */
-export function finalizeBackups(
+export function startBackupFinalizer(
   queues: Queues,
   context: FinalizeContext,
   /** Called as soon as a backup is committed. */
@@ -197,6 +197,6 @@ function logAndCountFailed(
 
 /** True for exactly one replica, so that each backup is counted once. */
 async function claimBackupForMetrics({ client, prefix }: RedisHandle, backup: string): Promise<boolean> {
-  const set = client.set(keys.emitted(prefix, `${backup}/counted`), '1', 'PX', COUNTED_MS, 'NX');
-  return (await orRedisError(set)) === 'OK';
+  const claimReply = client.set(keys.emitted(prefix, `${backup}/counted`), '1', 'PX', COUNTED_MS, 'NX');
+  return (await orRedisError(claimReply)) === 'OK';
 }

@@ -38,7 +38,7 @@ export class IdempotencyService {
     const claim = JSON.stringify({ request: requestHash });
     const claimReply = await orRedisError(client.set(redisKey, claim, 'PX', CLAIM_MS, 'NX'));
     if (claimReply !== 'OK')
-      return readStoredResponse(await orRedisError(client.get(redisKey)), requestHash) as Result;
+      return requireReplayableResponse(await orRedisError(client.get(redisKey)), requestHash) as Result;
     try {
       const answer = await work();
       await orRedisError(
@@ -53,7 +53,7 @@ export class IdempotencyService {
   }
 }
 
-function readStoredResponse(storedJson: string | null, requestHash: string): unknown {
+function requireReplayableResponse(storedJson: string | null, requestHash: string): unknown {
   const firstResponse = storedResponseSchema.parse(JSON.parse(storedJson ?? '{"request":""}'));
   if (storedJson !== null && firstResponse.request !== requestHash) {
     throw new ApiError(

@@ -34,13 +34,18 @@ const UNFINISHED_STATES: readonly JobState[] = [
 /** A page of the backup jobs of all stores. Jobs are loaded lazily, only as far as the page needs. */
 export async function listJobs(
   redis: RedisHandle,
-  { backups }: Queues,
+  { backups: backupQueues }: Queues,
   filter: JobFilter,
   { limit, cursor }: PageRequest,
 ): Promise<Page<JobView>> {
   const cursorPosition = decodeCursor(cursor, position);
   const items: JobView[] = [];
-  for await (const [foundJob, view] of iterateAllJobs(redis, [...backups.values()], filter, cursorPosition)) {
+  for await (const [foundJob, view] of iterateAllJobs(
+    redis,
+    [...backupQueues.values()],
+    filter,
+    cursorPosition,
+  )) {
     items.push(view);
     // A full page always gets a cursor, to save a look-ahead. The last page may therefore be empty.
     if (items.length === limit) return { items, next: encodeCursor(toListPosition(foundJob)) };
@@ -68,8 +73,8 @@ async function* iterateAllJobs(
         ]
       : []),
   ];
-  for (const part of jobIterators) {
-    for await (const batch of part) {
+  for (const jobIterator of jobIterators) {
+    for await (const batch of jobIterator) {
       const views = await Promise.all(
         batch.map((foundJob) => describeJobIfMatching(redis, foundJob, filter)),
       );

@@ -127,12 +127,16 @@ export interface FoundJob {
 }
 
 /** Finds a job by the id of the backup or of a request that joined it. @throws ApiError `job.not-found` */
-export async function findJob(redis: RedisHandle, { backups }: Queues, id: string): Promise<FoundJob> {
-  const state = await readRequestState(redis, id);
-  const acceptedState = state?.state === 'accepted' ? state : undefined;
-  const acceptingQueue = acceptedState === undefined ? undefined : backups.get(acceptedState.store);
+export async function findJob(
+  redis: RedisHandle,
+  { backups: backupQueues }: Queues,
+  id: string,
+): Promise<FoundJob> {
+  const requestState = await readRequestState(redis, id);
+  const acceptedState = requestState?.state === 'accepted' ? requestState : undefined;
+  const acceptingQueue = acceptedState === undefined ? undefined : backupQueues.get(acceptedState.store);
   // Every queue is searched if the request's state is missing, because request states expire before jobs do.
-  for (const queue of acceptingQueue === undefined ? backups.values() : [acceptingQueue]) {
+  for (const queue of acceptingQueue === undefined ? backupQueues.values() : [acceptingQueue]) {
     const job = await queue.getJob(acceptedState?.backup ?? id);
     if (job !== undefined) return { job, queue };
   }
@@ -146,7 +150,7 @@ export function findCurrentBackup(
   store: string,
   cluster: string,
 ): Promise<FoundJob['job'] | undefined> {
-  return new ClusterBackupQueue(redis, queue, { store, cluster }).findCurrent();
+  return new ClusterBackupQueue(redis, queue, { store, cluster }).findCurrentOrLastBackup();
 }
 
 export function noSuchJobError(id: string): ApiError {
@@ -195,10 +199,10 @@ function findContradictingProof(
   storeIndex: StoreIndexService,
   { store, cluster, result }: JobView,
 ): 'missing' | Pick<Result, 'proof' | 'proofReason'> | undefined {
-  const state = storeIndex.get(store);
-  if (result?.proof !== 'proven' || state?.scannedAt === undefined || state.error !== undefined)
+  const storeState = storeIndex.get(store);
+  if (result?.proof !== 'proven' || storeState?.scannedAt === undefined || storeState.error !== undefined)
     return undefined;
-  const indexedCluster = findIndexedCluster(state.contents, cluster);
+  const indexedCluster = findIndexedCluster(storeState.contents, cluster);
   if (indexedCluster === undefined || !includesSorted(indexedCluster.ids, result.snapshot)) return 'missing';
   // For older snapshots the index holds only the id.
   const { proof, proofReason } = indexedCluster.newest.get(result.snapshot) ?? result;

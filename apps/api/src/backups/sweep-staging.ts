@@ -14,8 +14,9 @@ export function sweepStagingPeriodically(
   queues: Pick<Queues, 'backups'>,
 ): Background {
   return startBackgroundLoop({ name: 'staging', log, everyMs: MINUTE_MS }, async (signal) => {
-    const { ended } = await staging.sweep();
-    if (ended > 0) log.warn('Removed expired chunks from the staging area.', { chunks: ended });
+    const { ended: expiredChunkCount } = await staging.sweep();
+    if (expiredChunkCount > 0)
+      log.warn('Removed expired chunks from the staging area.', { chunks: expiredChunkCount });
     for (const [backup, bytes] of Object.entries((await staging.usage()).byBackup)) {
       signal.throwIfAborted();
       const store = await readAttemptStore(redis, backup);
@@ -34,11 +35,11 @@ async function readAttemptStore({ client, prefix }: RedisHandle, backup: string)
 }
 
 async function isUnfinishedInAnyQueue(
-  { backups }: Pick<Queues, 'backups'>,
+  { backups: backupQueues }: Pick<Queues, 'backups'>,
   backup: string,
 ): Promise<boolean> {
   const unfinishedFlags = await Promise.all(
-    Array.from(backups.values(), async (queue) => isUnfinished(await queue.getJob(backup))),
+    Array.from(backupQueues.values(), async (queue) => isUnfinished(await queue.getJob(backup))),
   );
   return unfinishedFlags.includes(true);
 }

@@ -9,7 +9,7 @@ describe('ClusterAccessService', () => {
   let beats: boolean;
   const registry = {
     get: () => Promise.resolve(labels && ({ name: 'a', labels } as unknown as RegisteredCluster)),
-    formerLabels: () => undefined,
+    getRemovedClusterLabels: () => undefined,
   } as unknown as ClusterRegistry;
   const redisMonitor = {
     isAvailable: () => beats,

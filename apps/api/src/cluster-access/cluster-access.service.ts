@@ -62,7 +62,7 @@ export class ClusterAccessService {
    *
    * @throws what `requireCluster` throws; StorageError, KlosetStoreError
    */
-  async requireFromStore(principal: Principal, name: string): Promise<RegisteredCluster> {
+  async requireClusterFromStore(principal: Principal, name: string): Promise<RegisteredCluster> {
     // Check access first, so that an unauthorized caller causes no store request.
     await this.requireCluster(principal, name);
     return requireVisibleCluster(
@@ -76,7 +76,7 @@ export class ClusterAccessService {
    * Like `requireCluster`, but falls back to the last known definition while Redis is unavailable. For read-only
    * routes.
    */
-  async requireCached(principal: Principal, name: string): Promise<RegisteredCluster> {
+  async requireClusterOrLastKnown(principal: Principal, name: string): Promise<RegisteredCluster> {
     try {
       return await this.requireCluster(principal, name);
     } catch (error) {
@@ -97,13 +97,13 @@ export class ClusterAccessService {
   /** Whether the caller may see data about this cluster. A removed cluster is judged by its last labels. */
   maySee(principal: Principal, cluster: string): boolean {
     if (principal.clusters === undefined) return true;
-    const labels = this.#boot.registry.formerLabels(cluster) ?? this.#labels.get(cluster);
+    const labels = this.#boot.registry.getRemovedClusterLabels(cluster) ?? this.#labels.get(cluster);
     return labels !== undefined && maySeeCluster(principal, labels);
   }
 
   /** Whether `maySee` knows the labels of a cluster of this name. */
   knowsLabels(cluster: string): boolean {
-    return this.#boot.registry.formerLabels(cluster) !== undefined || this.#labels.has(cluster);
+    return this.#boot.registry.getRemovedClusterLabels(cluster) !== undefined || this.#labels.has(cluster);
   }
 
   /**

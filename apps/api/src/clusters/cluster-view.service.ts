@@ -76,8 +76,11 @@ export class ClusterViewService {
     } = findNewestClusterSnapshots(storeState, cluster.name);
     const [nextRun] = listNextRuns(cluster, now, 1);
     const lastFailure = await this.#readFailureSinceLastSnapshot(cluster, newestSnapshot);
-    const { list: problemList, clusters } = await this.problems.assess([registered], now);
-    const evidence = clusters[0]!;
+    const { list: problemList, clusters: clusterEvidence } = await this.problems.assessOpenProblems(
+      [registered],
+      now,
+    );
+    const evidence = clusterEvidence[0]!;
     return {
       health: toHealthDocument(assessHealth(problemList, evidence), ({ remedy }) => remedy),
       rpoSeconds: cluster.objectiveSeconds,
@@ -201,10 +204,10 @@ function describeRpo(
 ): Pick<ClusterView['status'], 'objective' | 'missedAt' | 'atRisk'> {
   if (rpoMs === undefined) return { objective: 'none' };
   if (backups === undefined || isAwaitingFirstBackup(problemList, name)) return { objective: 'unknown' };
-  const state = getRpoState(problemList, name);
-  if (state === 'missing') return { objective: 'missed' };
+  const rpoState = getRpoState(problemList, name);
+  if (rpoState === 'missing') return { objective: 'missed' };
   return {
-    objective: state === 'ok' ? 'met' : 'missed',
+    objective: rpoState === 'ok' ? 'met' : 'missed',
     missedAt: new Date(Date.parse(backups.restorable!.time) + rpoMs).toISOString(),
     atRisk: hasProblem(problemList, name, 'backup.due'),
   };

@@ -92,7 +92,7 @@ export class ClustersController {
     @Input() { body }: InputOf<typeof routes.testConnection>,
     @Caller() caller: Principal,
   ): Promise<Answer<ProbeView>> {
-    return okResponse(await this.probes.testUnsaved(caller, body));
+    return okResponse(await this.probes.probeUnsavedConnection(caller, body));
   }
 }
 

@@ -70,8 +70,8 @@ export class ClustersService {
   }
 
   async read(caller: Principal, name: string): Promise<ClusterView> {
-    const cluster = await this.clusterAccess.requireCached(caller, name);
-    await this.indexRefresh.refresh({ store: cluster.store, cluster: cluster.name });
+    const cluster = await this.clusterAccess.requireClusterOrLastKnown(caller, name);
+    await this.indexRefresh.indexReportedAndRescan({ store: cluster.store, cluster: cluster.name });
     return this.clusterViews.describe(caller, cluster);
   }
 
@@ -126,7 +126,7 @@ export class ClustersService {
       }),
     );
     await this.#emitChange(isNew ? 'cluster.registered' : 'cluster.changed', cluster);
-    return { view: await this.#viewWithWarnings(principal, cluster), isNew };
+    return { view: await this.#describeWithWarnings(principal, cluster), isNew };
   }
 
   /** Applies a JSON merge patch to a cluster's definition. */
@@ -136,7 +136,7 @@ export class ClustersService {
     body: InputOf<typeof routes.patchCluster>['body'],
     expectedVersion: number | undefined,
   ): Promise<ClusterView> {
-    const existingCluster = await this.clusterAccess.requireFromStore(caller, name);
+    const existingCluster = await this.clusterAccess.requireClusterFromStore(caller, name);
     // In `credentials`, null removes a stored value, so the registry must see it.
     const { credentials, ...patch } = body;
     const patchedDefinition = {
@@ -172,7 +172,7 @@ export class ClustersService {
    * Redis.
    */
   async setSchedulePaused(principal: Principal, name: string, paused: boolean): Promise<ScheduleView> {
-    const cluster = await this.clusterAccess.requireFromStore(principal, name);
+    const cluster = await this.clusterAccess.requireClusterFromStore(principal, name);
     const { schedule } = cluster;
     if (schedule === undefined) {
       throw new ApiError('schedule.none', `The cluster ${JSON.stringify(name)} has no schedule.`, {
@@ -224,7 +224,7 @@ export class ClustersService {
     }
   }
 
-  async #viewWithWarnings(caller: Principal, cluster: RegisteredCluster): Promise<ClusterView> {
+  async #describeWithWarnings(caller: Principal, cluster: RegisteredCluster): Promise<ClusterView> {
     const warnings = await findDefinitionWarnings(cluster, this.boot.config.secrets.folder);
     return {
       ...(await this.clusterViews.describe(caller, cluster)),
@@ -290,11 +290,11 @@ async function requireAccessToExistingBackups(
   if (unscannedStore !== undefined) throw unscannedStoreError(unscannedStore);
   // A snapshot may have been written since the last scan.
   await waitForAllWithTimeout(
-    storeIndex.all().map(({ name }) => storeIndex.scanCluster(name, cluster)),
+    storeIndex.listStoreStates().map(({ name }) => storeIndex.scanCluster(name, cluster)),
     STORE_SCAN_TIMEOUT_MS,
   );
   const newestSnapshots = storeIndex
-    .all()
+    .listStoreStates()
     .flatMap((state) => findNewestClusterSnapshots(state, cluster).newest ?? []);
   if (newestSnapshots.every(({ labels }) => maySeeCluster(principal, labels))) return;
   throw new ApiError(

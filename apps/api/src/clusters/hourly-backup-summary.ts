@@ -20,10 +20,11 @@ export function summarizeRecentHours(
   failedAt: string | undefined,
   now: Date,
 ): HourState[] {
-  const hours = Array.from({ length: HOURS }, (): HourState => 'none');
+  const hourStates = Array.from({ length: HOURS }, (): HourState => 'none');
   const recordStateIfInWindow = (time: Date, state: HourState): boolean => {
     const index = HOURS - 1 - Math.floor(Math.max(0, +now - +time) / HOUR_MS);
-    if (index >= 0 && HOUR_STATES.indexOf(state) > HOUR_STATES.indexOf(hours[index]!)) hours[index] = state;
+    if (index >= 0 && HOUR_STATES.indexOf(state) > HOUR_STATES.indexOf(hourStates[index]!))
+      hourStates[index] = state;
     return index >= 0;
   };
   // Older snapshots count as `stored`, because the index has the verification result of only the newest snapshots.
@@ -31,5 +32,5 @@ export function summarizeRecentHours(
     (id) => !recordStateIfInWindow(parseIdTime(id), snapshots.newest.get(id)?.proof ?? 'stored'),
   );
   if (failedAt !== undefined) recordStateIfInWindow(new Date(failedAt), 'failed');
-  return hours;
+  return hourStates;
 }

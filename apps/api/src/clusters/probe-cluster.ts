@@ -85,10 +85,10 @@ const CORRECTIONS: Readonly<Record<string, Pick<Diagnosis, 'field' | 'advice'>>>
 
 function diagnoseError(error: KlosetError): Diagnosis {
   const { code, advice, context } = error;
-  const correction = CORRECTIONS[String(context['reason'])] ?? CORRECTIONS[code];
+  const diagnosisOverrides = CORRECTIONS[String(context['reason'])] ?? CORRECTIONS[code];
   // An etcd error about several endpoints has one line for each.
   const message = code.startsWith('etcd.') ? error.message.replaceAll(/\s*\n\s*/g, ' ') : getFirstLine(error);
-  return { severity: 'error', code, message, advice, ...correction };
+  return { severity: 'error', code, message, advice, ...diagnosisOverrides };
 }
 
 function getFirstLine(error: KlosetError): string {

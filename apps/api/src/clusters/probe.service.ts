@@ -8,7 +8,7 @@ import {
   resolveConnection,
   mergeCredentials,
   parseDefinitionFromRequest,
-  storeHangsError,
+  storeTimeoutError,
 } from '@etcd-kloset/platform';
 import { withTimeout } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
@@ -31,14 +31,14 @@ export class ProbeService {
     const { name, store } = await this.clusterAccess.requireCluster(caller, clusterName);
     // The definition is read from the store instead of the Redis cache, because it decides where the password is sent.
     const loadConnection = async () =>
-      loadRegisteredConnection(this.boot, await this.clusterAccess.requireFromStore(caller, name));
+      loadRegisteredConnection(this.boot, await this.clusterAccess.requireClusterFromStore(caller, name));
     return probeAndDiagnose(() =>
-      withTimeout(loadConnection(), STORE_TIMEOUT_MS, () => storeHangsError(store, STORE_TIMEOUT_MS)),
+      withTimeout(loadConnection(), STORE_TIMEOUT_MS, () => storeTimeoutError(store, STORE_TIMEOUT_MS)),
     );
   }
 
   /** Tests connection settings without saving them. */
-  async testUnsaved(
+  async probeUnsavedConnection(
     caller: Principal,
     body: InputOf<typeof routes.testConnection>['body'],
   ): Promise<ProbeView> {
@@ -46,7 +46,7 @@ export class ProbeService {
     const savedCluster =
       credentialsFrom === undefined
         ? undefined
-        : await this.clusterAccess.requireFromStore(caller, credentialsFrom);
+        : await this.clusterAccess.requireClusterFromStore(caller, credentialsFrom);
     return probeAndDiagnose(await prepareUnsavedConnection(this.boot, caller, request, savedCluster));
   }
 }

@@ -85,15 +85,15 @@ function describeRequiredRole({ role, unlimited }: Route): string | undefined {
 function toResponses(route: Route): Record<string, ZodOpenApiResponseObject> {
   const responses = buildProblemResponses(route);
   for (const [status, shape] of Object.entries(route.answers)) {
-    const answer = toResponse(shape);
-    const problem = responses[status];
+    const declaredResponse = toResponse(shape);
+    const problemResponse = responses[status];
     // A status can be both a regular response and a problem, such as 503 for /readyz.
     responses[status] =
-      problem === undefined
-        ? answer
+      problemResponse === undefined
+        ? declaredResponse
         : {
-            description: `${answer.description} Or: ${problem.description}`,
-            content: { ...answer.content, ...problem.content },
+            description: `${declaredResponse.description} Or: ${problemResponse.description}`,
+            content: { ...declaredResponse.content, ...problemResponse.content },
           };
   }
   return responses;

@@ -48,7 +48,7 @@ export class CopiesService {
     const copies = await Promise.all(
       listReplicationTargets(this.#boot.config, view.store).map(async (store) => ({
         store,
-        ...(await this.#readState(view, store)),
+        ...(await this.#readCopyState(view, store)),
       })),
     );
     return { ...view, copies };
@@ -62,16 +62,16 @@ export class CopiesService {
    */
   async retry(foundSnapshot: FoundSnapshot, to: string): Promise<CopyView> {
     const queue = this.queues.copies.get(to);
-    const source = Object.values(this.#boot.config.stores)
+    const sourceSnapshot = Object.values(this.#boot.config.stores)
       .filter(({ replicateTo }) => replicateTo.includes(to))
       .map(({ name }) => ({ ...foundSnapshot, store: name }))
       .find((view) => this.#findFolderHoldingSnapshot(view) !== undefined);
-    if (queue === undefined || source === undefined) throw notReplicatedError(foundSnapshot, to);
-    const previousState = await this.#readState(source, to);
+    if (queue === undefined || sourceSnapshot === undefined) throw notReplicatedError(foundSnapshot, to);
+    const previousState = await this.#readCopyState(sourceSnapshot, to);
     if (previousState.state === 'copied' || previousState.state === 'running')
       throw copyAlreadyStartedError(foundSnapshot, to, previousState.state);
-    const folder = this.#findFolderHoldingSnapshot(source)!;
-    const { cluster, id: snapshot, store: sourceStore } = source;
+    const folder = this.#findFolderHoldingSnapshot(sourceSnapshot)!;
+    const { cluster, id: snapshot, store: sourceStore } = sourceSnapshot;
     return this.redisMonitor.runIfAvailable(async () => {
       const hasJustCompleted = (job: { finishedOn?: number }, state: string): boolean =>
         state === 'completed' && mayHaveFinishedSinceScan(job, this.#storeIndex.get(to));
@@ -84,24 +84,24 @@ export class CopiesService {
         const job = await orRedisError(queue.getJob(copyJobId({ folder, snapshot })));
         if (job !== undefined) await promoteJob(job);
       }
-      return { store: to, ...(await this.#readState(source, to)) };
+      return { store: to, ...(await this.#readCopyState(sourceSnapshot, to)) };
     });
   }
 
-  async #readState(view: FoundSnapshot, to: string): Promise<CopyState> {
-    const target = this.#storeIndex.get(to);
+  async #readCopyState(view: FoundSnapshot, to: string): Promise<CopyState> {
+    const targetStoreState = this.#storeIndex.get(to);
     const folder = this.#findFolderHoldingSnapshot(view);
     const queue = this.queues.copies.get(to);
     if (folder === undefined || queue === undefined) return { state: 'waiting' };
     const snapshot = { folder, snapshot: view.id };
-    if (isInStore(target, snapshot)) {
-      const arrivedAt = target?.contents.get(folder)?.arrived.get(view.id);
+    if (isInStore(targetStoreState, snapshot)) {
+      const arrivedAt = targetStoreState?.contents.get(folder)?.arrived.get(view.id);
       return { state: 'copied', at: arrivedAt?.toISOString() };
     }
     if (!this.isWorthCopying({ from: view.store, to }, snapshot)) return { state: 'skipped' };
     try {
       return await this.redisMonitor.runIfAvailable(async () => {
-        const state = await readCopyState(queue, target, snapshot);
+        const state = await readCopyState(queue, targetStoreState, snapshot);
         const isForgotten = (await findForgottenSnapshots(this.redis, to, folder, [view.id])).has(view.id);
         return state.state === 'waiting' && isForgotten ? { state: 'skipped' } : state;
       });

@@ -31,7 +31,7 @@ export async function readCopyState(
   const errorFields = error === undefined ? {} : { error };
   switch (state) {
     case 'completed':
-      return mayHaveFinishedSinceScan(job, target) && isCopied(job)
+      return mayHaveFinishedSinceScan(job, target) && didJobCopySnapshot(job)
         ? { state: 'copied', at: toIsoTime(job.finishedOn) }
         : { state: 'waiting' };
     case 'failed':
@@ -55,7 +55,7 @@ export function mayHaveFinishedSinceScan(
 }
 
 /** Whether a completed job made the copy. A job also completes, without copying, if the source snapshot no longer exists. */
-function isCopied({ returnvalue }: Pick<Job, 'returnvalue'>): boolean {
+function didJobCopySnapshot({ returnvalue }: Pick<Job, 'returnvalue'>): boolean {
   return copyResultSchema.safeParse(returnvalue).data?.outcome === 'copied';
 }
 

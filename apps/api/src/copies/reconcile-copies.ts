@@ -54,7 +54,7 @@ export function startCopyReconciler(
         // The source or target store is reachable again, so delayed copy jobs run now instead of after their back-off.
         if (recoveredStores.includes(from) || recoveredStores.includes(to)) await queue.promoteJobs();
         const { lagAfter } = config.replication;
-        const reconciliation = await queueMissingCopies(
+        const storeComparison = await compareStoresAndQueueCopies(
           redis,
           queue,
           storeIndex,
@@ -63,9 +63,9 @@ export function startCopyReconciler(
           signal,
           isWorthCopying,
         );
-        if (reconciliation === undefined) continue;
-        comparisons.set(`${from}/${to}`, reconciliation);
-        await emitLagEventOnChange(redis, reconciliation, lagAfter);
+        if (storeComparison === undefined) continue;
+        comparisons.set(`${from}/${to}`, storeComparison);
+        await emitLagEventOnChange(redis, storeComparison, lagAfter);
       }
     },
   );
@@ -128,7 +128,7 @@ const COPY_JOB_CONCURRENCY = 16;
  *
  * @returns undefined until enough has been scanned to compare the stores
  */
-async function queueMissingCopies(
+async function compareStoresAndQueueCopies(
   redis: RedisHandle,
   queue: CopyJobQueue,
   storeIndex: Pick<StoreIndexService, 'get'>,
@@ -207,16 +207,22 @@ async function emitCopyFailed(
 /** Emits `copy.lagging` or `copy.recovered` when the state changes, once across all replicas. */
 async function emitLagEventOnChange(
   redis: RedisHandle,
-  { from, to, late }: StoreComparison,
+  { from, to, late: lateCopies }: StoreComparison,
   lagAfterMs: number,
 ): Promise<void> {
-  const state = late.length > 0 ? 'lagging' : 'current';
+  const state = lateCopies.length > 0 ? 'lagging' : 'current';
   const previousState = await orRedisError(
     redis.client.set(keys.lagging(redis.prefix, from, to), state, 'GET'),
   );
   if (previousState === state) return;
-  if (late.length > 0) {
-    const ageMs = Date.now() - Math.min(...late.map(({ time }) => time.getTime()));
-    await emitEvent(redis, 'copy.lagging', { store: to, from, snapshots: late.length, ageMs, lagAfterMs });
+  if (lateCopies.length > 0) {
+    const ageMs = Date.now() - Math.min(...lateCopies.map(({ time }) => time.getTime()));
+    await emitEvent(redis, 'copy.lagging', {
+      store: to,
+      from,
+      snapshots: lateCopies.length,
+      ageMs,
+      lagAfterMs,
+    });
   } else if (previousState === 'lagging') await emitEvent(redis, 'copy.recovered', { store: to, from });
 }

@@ -46,21 +46,22 @@ export function isListedAsOriginalStore(
   config: Pick<Configuration, 'stores'>,
   {
     store,
-    other,
-    home,
+    other: otherStore,
+    home: homeStore,
   }: { readonly store: string; readonly other: string; readonly home: string | undefined },
 ): boolean {
   const names = Object.keys(config.stores);
-  const winsTieBreak = home === store || (home !== other && names.indexOf(store) < names.indexOf(other));
-  if (listReplicationTargets(config, store).includes(other))
-    return !listReplicationTargets(config, other).includes(store) || winsTieBreak;
-  if (listReplicationTargets(config, other).includes(store)) return false;
+  const winsTieBreak =
+    homeStore === store || (homeStore !== otherStore && names.indexOf(store) < names.indexOf(otherStore));
+  if (listReplicationTargets(config, store).includes(otherStore))
+    return !listReplicationTargets(config, otherStore).includes(store) || winsTieBreak;
+  if (listReplicationTargets(config, otherStore).includes(store)) return false;
   return (
     winsTieBreak &&
-    store !== other &&
+    store !== otherStore &&
     names
       .map((name) => listReplicationTargets(config, name))
-      .some((targets) => targets.includes(store) && targets.includes(other))
+      .some((targets) => targets.includes(store) && targets.includes(otherStore))
   );
 }
 

@@ -40,16 +40,20 @@ export function createTargetRetentionCheck(
       clusterAccess.listLastKnown().find(({ name }) => name === indexedCluster.cluster),
     );
     if (rules === undefined) return true;
-    const target = storeIndex.get(to)?.contents.get(folder);
+    const targetSnapshots = storeIndex.get(to)?.contents.get(folder);
     const cacheEntry = retainedIdsCache.get(indexedCluster.ids)?.get(to);
-    if (cacheEntry !== undefined && cacheEntry.inTarget === target?.ids && cacheEntry.rules === rules) {
+    if (
+      cacheEntry !== undefined &&
+      cacheEntry.inTarget === targetSnapshots?.ids &&
+      cacheEntry.rules === rules
+    ) {
       return cacheEntry.kept.has(snapshot);
     }
-    const retainedIds = chooseRetainedIds(indexedCluster, target, rules);
+    const retainedIds = chooseRetainedIds(indexedCluster, targetSnapshots, rules);
     const retainedIdsByTarget = retainedIdsCache.get(indexedCluster.ids) ?? new Map<string, RetainedIds>();
     retainedIdsCache.set(
       indexedCluster.ids,
-      retainedIdsByTarget.set(to, { inTarget: target?.ids, rules, kept: retainedIds }),
+      retainedIdsByTarget.set(to, { inTarget: targetSnapshots?.ids, rules, kept: retainedIds }),
     );
     return retainedIds.has(snapshot);
   };
@@ -66,7 +70,7 @@ function chooseRetainedIds(
     const time = parseIdTime(id);
     // The index has no proof for older snapshots, so they are assumed to be verified.
     const { proof = 'proven', insteadOf } = source.newest.get(id) ?? target?.newest.get(id) ?? {};
-    return { id, time, arrived: time, worth: rankCompleteSnapshot({ proof, insteadOf }) };
+    return { id, time, arrived: time, retentionRank: rankCompleteSnapshot({ proof, insteadOf }) };
   });
   const alwaysKeptIds = [ids.at(-1), source.latest?.id, source.lastVerified?.id].filter(
     (id) => id !== undefined,

@@ -26,17 +26,17 @@ await describeWith(requireRedis(), 'the event hub', (program) => {
     const options = { after: undefined, signal: stop.signal, isWanted, onTooSlow: () => undefined };
     const reader = openEventFeed(redis, hub, options);
     const feed = reader.items[Symbol.asyncIterator]();
-    expect(reader.position()).toBeUndefined();
+    expect(reader.getResumeId()).toBeUndefined();
     expect((await feed.next()).value).toEqual({ is: 'position', id: before.id });
     const next = feed.next();
     const others = await emit('others');
-    while (reader.position() !== others.id) await sleep(5);
+    while (reader.getResumeId() !== others.id) await sleep(5);
     const mine = await emit('mine');
     expect((await next).value).toMatchObject({ streamed: { id: mine.id } });
     // The position may lag briefly.
-    expect(reader.position()).toBe(others.id);
+    expect(reader.getResumeId()).toBe(others.id);
     const ended = feed.next();
-    expect(reader.position()).toBe(mine.id);
+    expect(reader.getResumeId()).toBe(mine.id);
     stop.abort();
     expect((await ended).done).toBe(true);
     await hub.onApplicationShutdown();

@@ -43,7 +43,7 @@ export interface EventFeed {
   /** Ends when the signal is aborted. */
   readonly items: AsyncIterable<FeedItem>;
   /** The id at which to resume, or undefined until the start of the feed is known. */
-  position(): string | undefined;
+  getResumeId(): string | undefined;
 }
 
 /**
@@ -68,11 +68,13 @@ export function openEventFeed(
     if (signal.aborted) stop();
     else signal.addEventListener('abort', stop, { once: true });
     try {
-      const end = await awaitUnlessAborted(signal, () => hub.begun.then(() => lastEventId(redis)));
-      if (end === undefined) return;
-      lastSeenId = after ?? end;
+      const replayEndId = await awaitUnlessAborted(signal, () =>
+        hub.whenReady.then(() => lastEventId(redis)),
+      );
+      if (replayEndId === undefined) return;
+      lastSeenId = after ?? replayEndId;
       yield { is: 'position', id: lastSeenId };
-      for await (const item of replayStoredEvents(redis, lastSeenId, end, signal)) {
+      for await (const item of replayStoredEvents(redis, lastSeenId, replayEndId, signal)) {
         if (item.is === 'gap' || (await isWanted(item.streamed.event))) yield item;
         if (item.is === 'event') lastSeenId = item.streamed.id;
       }
@@ -89,11 +91,13 @@ export function openEventFeed(
 
   return {
     items: iterateItems(),
-    position: () => {
-      const { seen } = liveEvents;
-      return lastSeenId === undefined || seen === undefined || compareStreamIds(seen, lastSeenId) < 0
+    getResumeId: () => {
+      const { lastProcessedId } = liveEvents;
+      return lastSeenId === undefined ||
+        lastProcessedId === undefined ||
+        compareStreamIds(lastProcessedId, lastSeenId) < 0
         ? lastSeenId
-        : seen;
+        : lastProcessedId;
     },
   };
 }
@@ -139,10 +143,10 @@ class LiveEvents {
   #wake: () => void = () => undefined;
   #hasEnded = false;
   /** True while the reader has consumed everything and waits for the next event. */
-  #rests = false;
-  #last: string | undefined;
+  #isReaderWaiting = false;
+  #lastReceivedId: string | undefined;
   /** The id up to which every event was delivered or filtered out. */
-  seen: string | undefined;
+  lastProcessedId: string | undefined;
 
   constructor(isWanted: FeedOptions['isWanted'], onTooSlow: () => void) {
     this.#isWanted = isWanted;
@@ -151,9 +155,9 @@ class LiveEvents {
 
   add(streamedEvent: StreamedEvent): void {
     const isWanted = !this.#hasEnded && this.#isWanted(streamedEvent.event);
-    this.#last = streamedEvent.id;
+    this.#lastReceivedId = streamedEvent.id;
     if (isWanted === false) {
-      if (this.#rests && this.#pendingItems.length === 0) this.seen = streamedEvent.id;
+      if (this.#isReaderWaiting && this.#pendingItems.length === 0) this.lastProcessedId = streamedEvent.id;
       return;
     }
     if (this.#pendingItems.length < MAX_BUFFERED_EVENTS) {
@@ -181,13 +185,13 @@ class LiveEvents {
     while (!this.#hasEnded) {
       for (const { item, isWanted } of this.#pendingItems.splice(0)) {
         if (await isWanted) yield item;
-        if (item.is === 'event') this.seen = item.streamed.id;
+        if (item.is === 'event') this.lastProcessedId = item.streamed.id;
       }
       if (!this.#isIdle()) continue;
-      this.seen = this.#last;
-      this.#rests = true;
+      this.lastProcessedId = this.#lastReceivedId;
+      this.#isReaderWaiting = true;
       await new Promise<void>((resolve) => (this.#wake = resolve));
-      this.#rests = false;
+      this.#isReaderWaiting = false;
     }
   }
 

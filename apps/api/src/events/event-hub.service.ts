@@ -11,13 +11,13 @@ type GapListener = (gap: EventGap) => void;
 @Injectable()
 export class EventHubService implements OnApplicationShutdown {
   /** Resolves once the start position is known. No event that is emitted afterwards is missed. */
-  readonly begun: Promise<unknown>;
+  readonly whenReady: Promise<unknown>;
   readonly #listeners = new Map<Listener, GapListener | undefined>();
   readonly #reader: Background;
 
   constructor(@Inject(BOOT) { redis, log }: Pick<Boot, 'redis' | 'log'>) {
     const readerStart = Promise.withResolvers<undefined>();
-    this.begun = readerStart.promise;
+    this.whenReady = readerStart.promise;
     // After a failure, reading resumes at this id.
     let startId: string | undefined;
     // These commands wait while Redis is unavailable.

@@ -38,7 +38,7 @@ it('an idle stream periodically sends its position', async () => {
     }
     const sending = sendEvents(
       response as unknown as Response,
-      { items: items(), position: () => '7-0' },
+      { items: items(), getResumeId: () => '7-0' },
       (item) => item,
     );
     await Promise.resolve();

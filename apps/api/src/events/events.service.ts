@@ -8,7 +8,7 @@ import { AuthService } from '../auth/auth.service.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { createRejectingLimiter } from '../http/concurrency-limits.ts';
 import { FILE_NAMES } from '../http/secret-paths-token.ts';
-import { waitForDrain, abortOnClose } from '../http/stream-response.ts';
+import { waitForDrain, createCloseSignal } from '../http/stream-response.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { type EventFeed, type EventFilter, type FeedItem, openEventFeed } from './event-feed.ts';
 import { EventHubService } from './event-hub.service.ts';
@@ -36,11 +36,15 @@ export class EventsService {
   ): Promise<void> {
     // The filter needs the labels of all clusters before the first event.
     await this.redisMonitor.runIfAvailable(() => this.clusterAccess.listAll());
-    const disconnection = abortOnClose(response);
-    if (disconnection.aborted) return;
-    const releaseSlot = this.#readers.take(tooManyStreamsError);
-    const revocation = watchForRevocation(caller, () => this.auth.identifyCaller(request), disconnection);
-    const signal = AbortSignal.any([disconnection, this.boot.stop.asked, revocation]);
+    const disconnectSignal = createCloseSignal(response);
+    if (disconnectSignal.aborted) return;
+    const releaseSlot = this.#readers.acquireOrThrow(tooManyStreamsError);
+    const revocationSignal = watchForRevocation(
+      caller,
+      () => this.auth.identifyCaller(request),
+      disconnectSignal,
+    );
+    const signal = AbortSignal.any([disconnectSignal, this.boot.stop.asked, revocationSignal]);
     try {
       response.status(200).set({
         'Content-Type': 'text/event-stream; charset=utf-8',
@@ -58,7 +62,7 @@ export class EventsService {
         response.destroy();
       };
       const feed = openEventFeed(this.boot.redis, this.eventHub, { after, signal, isWanted, onTooSlow });
-      await sendEvents(response, feed, (item) => this.fileNames.hideFrom(caller, item));
+      await sendEvents(response, feed, (item) => this.fileNames.redactUnlessAdmin(caller, item));
     } finally {
       releaseSlot();
     }
@@ -156,7 +160,7 @@ export async function sendEvents(
 ): Promise<void> {
   const heartbeat = setInterval(() => {
     // Skip the heartbeat while the client has not read the previous output.
-    if (!response.writableNeedDrain) response.write(`: still here\n${formatIdLine(feed.position())}\n`);
+    if (!response.writableNeedDrain) response.write(`: still here\n${formatIdLine(feed.getResumeId())}\n`);
   }, HEARTBEAT_MS);
   try {
     response.write('retry: 3000\n\n');

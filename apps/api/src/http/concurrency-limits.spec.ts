@@ -5,13 +5,13 @@ describe('a rejecting limiter', () => {
   it('rejects beyond its limit, and releases each slot once', () => {
     const places = createRejectingLimiter(2);
     const full = (): ApiError => new ApiError('download.too-many', 'Full.');
-    const free = places.take(full);
-    places.take(full);
-    expect(() => places.take(full)).toThrow('Full.');
+    const free = places.acquireOrThrow(full);
+    places.acquireOrThrow(full);
+    expect(() => places.acquireOrThrow(full)).toThrow('Full.');
     free();
     free();
-    places.take(full);
-    expect(() => places.take(full)).toThrow('Full.');
+    places.acquireOrThrow(full);
+    expect(() => places.acquireOrThrow(full)).toThrow('Full.');
   });
 });
 

@@ -6,13 +6,13 @@ export interface RejectingLimiter {
   /**
    * Takes a slot. @returns a function that releases it. @throws the result of `createFullError` if all slots are taken
    */
-  take(createFullError: () => ApiError): () => void;
+  acquireOrThrow(createFullError: () => ApiError): () => void;
 }
 
 export function createRejectingLimiter(maxSlots: number): RejectingLimiter {
   const semaphore = new Semaphore(maxSlots);
   return {
-    take(createFullError) {
+    acquireOrThrow(createFullError) {
       const release = semaphore.tryAcquire();
       if (release === undefined) throw createFullError();
       return release;
@@ -43,7 +43,7 @@ const TIMEOUT_MS = 10_000;
 
 export function createSlotPool(maxSlots: number, timeoutMs = TIMEOUT_MS): SlotPool {
   const semaphore = new Semaphore(maxSlots);
-  const holders = new Set<AbortController>();
+  const holderControllers = new Set<AbortController>();
 
   async function waitForSlot(
     createFullError: () => ApiError,
@@ -54,7 +54,7 @@ export function createSlotPool(maxSlots: number, timeoutMs = TIMEOUT_MS): SlotPo
     const slotPromise = semaphore.acquire({
       signal: AbortSignal.any(disconnection ? [disconnection, timeout.signal] : [timeout.signal]),
     });
-    for (const holder of holders) holder.abort();
+    for (const holder of holderControllers) holder.abort();
     try {
       return await slotPromise;
     } finally {
@@ -66,13 +66,13 @@ export function createSlotPool(maxSlots: number, timeoutMs = TIMEOUT_MS): SlotPo
     async take(createFullError, disconnection) {
       disconnection?.throwIfAborted();
       const release = semaphore.tryAcquire() ?? (await waitForSlot(createFullError, disconnection));
-      const releaseRequest = new AbortController();
-      holders.add(releaseRequest);
-      if (semaphore.waitingCount > 0) releaseRequest.abort();
+      const earlyReleaseController = new AbortController();
+      holderControllers.add(earlyReleaseController);
+      if (semaphore.waitingCount > 0) earlyReleaseController.abort();
       return {
-        releaseRequest: releaseRequest.signal,
+        releaseRequest: earlyReleaseController.signal,
         free: () => {
-          holders.delete(releaseRequest);
+          holderControllers.delete(earlyReleaseController);
           release();
         },
       };

@@ -13,7 +13,7 @@ import { ApiError, type ValidationIssue } from '../api-error.ts';
 import { type InputOf, type Route } from '../contract/route.ts';
 import { FILE_NAMES } from './secret-paths-token.ts';
 import { type Answer, getRequestContext, getRoute } from './operation.ts';
-import { type BodyLimits, readBody } from './read-body.ts';
+import { type BodyLimits, readJsonBody } from './read-body.ts';
 
 export const BODY_LIMITS = Symbol('body limits');
 
@@ -40,7 +40,7 @@ export class ContractInterceptor implements NestInterceptor {
         // A streaming handler writes the response itself and returns nothing.
         if (answer === undefined) return undefined;
         response.status(answer.status).set(answer.headers);
-        return this.#fileNames.hideFrom(getRequestContext(request).principal, answer.body);
+        return this.#fileNames.redactUnlessAdmin(getRequestContext(request).principal, answer.body);
       }),
     );
   }
@@ -97,14 +97,14 @@ async function readValidatedBody(
   request: Request,
   limits: BodyLimits,
 ): Promise<unknown> {
-  const json = await readBody(request, { ...limits, bytes: limits.bytes + (body.extraBytes ?? 0) });
-  if (json === undefined) {
+  const parsedBody = await readJsonBody(request, { ...limits, bytes: limits.bytes + (body.extraBytes ?? 0) });
+  if (parsedBody === undefined) {
     if (body.optional === true) return undefined;
     throw new ApiError('http.malformed', 'There is no body.', {
       advice: 'Send a JSON body, with Content-Type: application/json.',
     });
   }
-  const parseResult = body.schema.safeParse(json.value);
+  const parseResult = body.schema.safeParse(parsedBody.value);
   if (parseResult.success) return parseResult.data;
   const issues = toValidationIssues('body', parseResult.error);
   throw new ApiError('http.bad-body', summarizeIssues('Invalid request body', issues), {

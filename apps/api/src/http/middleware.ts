@@ -5,7 +5,7 @@ import { ApiError } from '../api-error.ts';
 import { getRequestContext } from './operation.ts';
 
 /** Assigns each request an id, and logs and measures the request when it ends. */
-export function observeRequests({ log, metrics }: Pick<Boot, 'log' | 'metrics'>) {
+export function createRequestLogMiddleware({ log, metrics }: Pick<Boot, 'log' | 'metrics'>) {
   return (request: Request, response: Response, next: NextFunction): void => {
     const context = getRequestContext(request);
     const { id } = context;

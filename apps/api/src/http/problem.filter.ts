@@ -50,7 +50,7 @@ export function sendProblem(
   // Headers that the route has already set take precedence.
   for (const [name, value] of Object.entries(headers))
     if (!response.hasHeader(name)) response.set(name, value);
-  const shownProblem = fileNames.hideFrom(principal, problem);
+  const shownProblem = fileNames.redactUnlessAdmin(principal, problem);
   // A browser that navigated here gets an HTML page.
   const prefersHtml = request.accepts(['json', 'html']) === 'html';
   if (prefersHtml) response.set('Content-Security-Policy', PAGE_POLICY);
@@ -201,6 +201,10 @@ function noSuchRouteError(request: Request): ApiError {
       advice: 'See /docs for the routes.',
     });
   }
-  const allow = [...new Set(methods.flatMap((method) => (method === 'GET' ? ['GET', 'HEAD'] : [method])))];
-  return new ApiError('http.wrong-method', `This path allows only ${allow.join(', ')}.`, { allow });
+  const allowedMethods = [
+    ...new Set(methods.flatMap((method) => (method === 'GET' ? ['GET', 'HEAD'] : [method]))),
+  ];
+  return new ApiError('http.wrong-method', `This path allows only ${allowedMethods.join(', ')}.`, {
+    allow: allowedMethods,
+  });
 }

@@ -16,24 +16,24 @@ const MAX_DEPTH = 16;
  * @returns undefined if there is no body
  * @throws ApiError `http.wrong-type`, `http.too-large`, `http.too-slow`, `http.malformed`
  */
-export async function readBody(
+export async function readJsonBody(
   request: Request,
   limits: BodyLimits,
 ): Promise<{ readonly value: unknown } | undefined> {
   const contentLength = request.headers['content-length'];
   if (request.headers['transfer-encoding'] === undefined && (contentLength ?? '0') === '0') return undefined;
-  requireJson(request);
+  requireJsonContentType(request);
   if (Number(contentLength ?? 0) > limits.bytes) throw bodyTooLargeError(limits.bytes);
   return { value: parseJsonBody(await readBodyWithTimeout(request, limits)) };
 }
 
-function requireJson({ headers, method }: Request): void {
-  const type = headers['content-type']?.split(';');
-  const charset = type?.slice(1).find((part) => /^\s*charset=/i.test(part));
+function requireJsonContentType({ headers, method }: Request): void {
+  const contentTypeParts = headers['content-type']?.split(';');
+  const charset = contentTypeParts?.slice(1).find((part) => /^\s*charset=/i.test(part));
   const allowedTypes = ['application/json', ...(method === 'PATCH' ? ['application/merge-patch+json'] : [])];
-  if (!allowedTypes.includes(type?.[0]?.trim().toLowerCase() ?? '')) {
+  if (!allowedTypes.includes(contentTypeParts?.[0]?.trim().toLowerCase() ?? '')) {
     throw wrongContentTypeError(
-      `The body must be application/json${type === undefined ? ', but Content-Type is missing' : ''}.`,
+      `The body must be application/json${contentTypeParts === undefined ? ', but Content-Type is missing' : ''}.`,
     );
   }
   if (charset !== undefined && !/^\s*charset="?utf-?8"?\s*$/i.test(charset)) {
@@ -44,12 +44,15 @@ function requireJson({ headers, method }: Request): void {
   }
 }
 
-async function readBodyWithTimeout(request: Request, { bytes, ms }: BodyLimits): Promise<Buffer> {
+async function readBodyWithTimeout(
+  request: Request,
+  { bytes: maxBytes, ms: timeoutMs }: BodyLimits,
+): Promise<Buffer> {
   // After a timeout the read is abandoned, and the error response closes the connection.
   return withTimeout(
-    readBytesUpTo(request, bytes),
-    ms,
-    () => new ApiError('http.too-slow', `The body was not received within ${ms / 1000} s.`),
+    readBytesUpTo(request, maxBytes),
+    timeoutMs,
+    () => new ApiError('http.too-slow', `The body was not received within ${timeoutMs / 1000} s.`),
   );
 }
 

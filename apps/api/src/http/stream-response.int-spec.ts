@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
-import { abortOnClose, sendParts } from './stream-response.ts';
+import { createCloseSignal, streamBodyAndEnd } from './stream-response.ts';
 
 const MIB = 1024 * 1024;
 
@@ -36,7 +36,7 @@ describe('a streamed response', () => {
     send = async (response) => {
       response.socket!.destroy();
       await once(response, 'close');
-      signal = abortOnClose(response);
+      signal = createCloseSignal(response);
     };
     await expect(fetch(`http://127.0.0.1:${port()}/`)).rejects.toThrow('fetch failed');
     await sent;
@@ -44,7 +44,7 @@ describe('a streamed response', () => {
   });
 
   it('arrives complete and in order', async () => {
-    send = (response) => sendParts(response, many(8));
+    send = (response) => streamBodyAndEnd(response, many(8));
     const got = new Uint8Array(await (await fetch(`http://127.0.0.1:${port()}/`)).arrayBuffer());
     expect(got.byteLength).toBe(8 * (MIB + 1));
     expect([0, MIB, MIB + 1, 5 * (MIB + 1), got.byteLength - 1].map((at) => got[at])).toEqual([
@@ -54,7 +54,7 @@ describe('a streamed response', () => {
   });
 
   it.each(['goes', 'takes nothing'])('stops being generated for a client that %s', async (does) => {
-    send = (response) => sendParts(response, many(1000), { timeoutMs: 200 });
+    send = (response) => streamBodyAndEnd(response, many(1000), { timeoutMs: 200 });
     const socket = connect(port(), '127.0.0.1').on('error', () => undefined);
     socket.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
     socket.pause();

@@ -9,7 +9,7 @@ const IDLE_TIMEOUT_MS = 60_000;
 const PIECE_BYTES = 64 * 1024;
 
 /** A signal that is aborted when the response closes, for example because the client disconnected. */
-export function abortOnClose(response: Writable): AbortSignal {
+export function createCloseSignal(response: Writable): AbortSignal {
   if (response.destroyed) return AbortSignal.abort();
   const disconnection = new AbortController();
   response.once('close', () => disconnection.abort());
@@ -24,7 +24,7 @@ interface SendOptions {
  * Streams a response body and ends it. A client that reads nothing for a minute is disconnected, which frees
  * the resources of its request.
  */
-export async function sendParts(
+export async function streamBodyAndEnd(
   response: Writable,
   parts: AsyncIterable<Uint8Array>,
   options: SendOptions = {},

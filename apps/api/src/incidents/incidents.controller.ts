@@ -4,7 +4,7 @@ import { type Response } from 'express';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/incidents.ts';
 import { type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
-import { abortOnClose } from '../http/stream-response.ts';
+import { createCloseSignal } from '../http/stream-response.ts';
 import { IncidentsService } from './incidents.service.ts';
 
 @Controller()
@@ -26,7 +26,7 @@ export class IncidentsController {
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<routes.RestorePointView>> {
     return okResponse(
-      await this.incidents.resolveRestorePoint(caller, params.cluster, query, abortOnClose(response)),
+      await this.incidents.resolveRestorePoint(caller, params.cluster, query, createCloseSignal(response)),
     );
   }
 
@@ -39,6 +39,8 @@ export class IncidentsController {
   ): Promise<void> {
     response
       .status(200)
-      .json(await this.incidents.listDeleted(caller, params.cluster, query, abortOnClose(response)));
+      .json(
+        await this.incidents.searchDeletedKeys(caller, params.cluster, query, createCloseSignal(response)),
+      );
   }
 }

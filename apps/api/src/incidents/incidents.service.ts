@@ -15,7 +15,7 @@ import type * as routes from '../contract/routes/incidents.ts';
 import { SnapshotReaderService } from '../inspection/snapshot-reader.service.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
-import { createKeySearch } from './key-search.ts';
+import { createKeyMatcher } from './key-search.ts';
 
 const DAY_MS = 86_400_000;
 const MAX_DELETED = 10_000;
@@ -37,15 +37,17 @@ export class IncidentsService {
     const catalog = await this.restorePoints.readCatalog({ cluster, store });
     const now = new Date();
     const startTime = new Date(Math.min(+(resolveNowKeyword(query.since) ?? +now - DAY_MS), +now - 60_000));
-    const policy = this.boot.stores.config(store).massDeletion;
-    const { massDeletions, ...summary } = summarizeTimeline(catalog, startTime, now, policy);
+    const massDeletionPolicy = this.boot.stores.config(store).massDeletion;
+    const { massDeletions, ...summary } = summarizeTimeline(catalog, startTime, now, massDeletionPolicy);
     return {
       cluster,
       store,
       since: startTime.toISOString(),
       until: now.toISOString(),
       ...summary,
-      massDeletions: massDeletions.map((deletion) => toMassDeletionReport(cluster, deletion, policy)),
+      massDeletions: massDeletions.map((deletion) =>
+        toMassDeletionReport(cluster, deletion, massDeletionPolicy),
+      ),
     };
   }
 
@@ -64,7 +66,7 @@ export class IncidentsService {
     return { ...preview, cluster, store, snapshot, time: time.toISOString(), warnings: [...warnings] };
   }
 
-  async listDeleted(
+  async searchDeletedKeys(
     caller: Principal,
     name: string,
     query: InputOf<typeof routes.searchDeleted>['query'],
@@ -79,7 +81,7 @@ export class IncidentsService {
         routine: query.routine,
         recreated: query.recreated,
         limit: MAX_DELETED,
-        matches: createKeySearch(query.search ?? ''),
+        matches: createKeyMatcher(query.search ?? ''),
       },
       (snapshot, revision, work) => {
         signal.throwIfAborted();

@@ -1,7 +1,7 @@
 import { parseObjectKey } from '@etcd-kloset/kubernetes';
 
 /** Returns a test for Latin-1 keys. Each word of the search must occur in the key or in the name of its resource. */
-export function createKeySearch(search: string): (key: string, prefixes: readonly string[]) => boolean {
+export function createKeyMatcher(search: string): (key: string, prefixes: readonly string[]) => boolean {
   const words = toLowerAscii(Buffer.from(search).toString('latin1'))
     .split(' ')
     .filter((word) => word !== '');

@@ -1,4 +1,4 @@
-import { printable } from '@etcd-kloset/errors';
+import { escapeForTerminal } from '@etcd-kloset/errors';
 import { toTextOrBase64Field, type KeyEntry, formatKey, type KeyView } from '@etcd-kloset/inspect';
 import {
   decodeObject,
@@ -34,22 +34,22 @@ export interface DecodedValue {
 export function decodeValue(
   entry: Place,
   value: Uint8Array,
-  opener: ValueDecryptor,
+  decryptor: ValueDecryptor,
   prefixes: readonly string[],
 ): DecodedValue {
-  const bytes = tryDecrypt(opener, entry, value);
+  const bytes = tryDecrypt(decryptor, entry, value);
   if (bytes instanceof KubernetesError)
     return { bytes: value, object: undefined, isSecret: true, remark: bytes.message };
   const sharedFields = { bytes, isSecret: mayBeSecret(entry, bytes, prefixes) };
   const object = decodeObject(bytes);
   if (object !== undefined) return { ...sharedFields, object, remark: undefined };
   const type = readObjectType(bytes);
-  const isNamed = typeof type === 'object';
-  const remark = isNamed
+  const hasKubernetesType = typeof type === 'object';
+  const remark = hasKubernetesType
     ? `It is a ${type.kind} of ${type.apiVersion}, which cannot be decoded.`
     : 'The key is under the Kubernetes prefix, but its value is not a Kubernetes object.';
   const isKubernetesObjectKey = parseObjectKey(entry.latin1, prefixes) !== undefined;
-  return { ...sharedFields, object, remark: isNamed || isKubernetesObjectKey ? remark : undefined };
+  return { ...sharedFields, object, remark: hasKubernetesType || isKubernetesObjectKey ? remark : undefined };
 }
 
 /**
@@ -58,16 +58,16 @@ export function decodeValue(
  */
 export function withoutSecrets(
   view: KeyView,
-  opener: ValueDecryptor,
+  decryptor: ValueDecryptor,
   onLeftOut: (entry: KeyEntry) => void,
 ): KeyView {
   return {
     ...view,
-    read: (entries, take, signal) =>
-      view.read(
+    readValues: (entries, take, signal) =>
+      view.readValues(
         entries,
         (at, value) => {
-          const bytes = tryDecrypt(opener, entries[at]!, value);
+          const bytes = tryDecrypt(decryptor, entries[at]!, value);
           const isHidden =
             bytes instanceof KubernetesError || mayBeSecret(entries[at]!, bytes, view.kubernetes);
           if (isHidden) onLeftOut(entries[at]!);
@@ -78,9 +78,13 @@ export function withoutSecrets(
   };
 }
 
-function tryDecrypt(opener: ValueDecryptor, { key }: Place, value: Uint8Array): Uint8Array | KubernetesError {
+function tryDecrypt(
+  decryptor: ValueDecryptor,
+  { key }: Place,
+  value: Uint8Array,
+): Uint8Array | KubernetesError {
   try {
-    return opener.decrypt(key, value);
+    return decryptor.decrypt(key, value);
   } catch (error) {
     if (error instanceof KubernetesError) return error;
     throw error;
@@ -101,18 +105,20 @@ interface ShowOptions {
 }
 
 /** The fields that describe a value in a response. */
-export function valueDocument(
+export function toValueFields(
   { bytes, object, isSecret: hasSecrets, remark }: DecodedValue,
-  { as, showSecrets }: ShowOptions,
+  { as: outputFormat, showSecrets }: ShowOptions,
 ): JsonObject {
   const isHidden = hasSecrets && !showSecrets;
   const sharedFields = { masked: isHidden, ...(remark !== undefined && { remark }) };
-  if (object === undefined || as === 'value')
+  if (object === undefined || outputFormat === 'value')
     return isHidden ? sharedFields : { ...sharedFields, ...toTextOrBase64Field('value', bytes) };
   const shownObject = isHidden ? maskSecrets(object.object) : object.object;
   return {
     ...sharedFields,
-    ...(as === 'yaml' ? { yaml: toYaml(withoutManagedFields(shownObject)) } : { object: shownObject }),
+    ...(outputFormat === 'yaml'
+      ? { yaml: toYaml(withoutManagedFields(shownObject)) }
+      : { object: shownObject }),
     ...(object.unknownFields.length > 0 && { unknownFields: object.unknownFields }),
   };
 }
@@ -154,5 +160,5 @@ export function renderManifest(
 
 /** Formats remarks as YAML comments, one per line. */
 export function formatYamlComments(remarks: readonly string[]): string {
-  return remarks.map((remark) => `# ${printable(remark.replaceAll(/\s+/g, ' '))}\n`).join('');
+  return remarks.map((remark) => `# ${escapeForTerminal(remark.replaceAll(/\s+/g, ' '))}\n`).join('');
 }

@@ -21,11 +21,11 @@ import { decodeQueryBytes, LATEST } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
 import type * as routes from '../contract/routes/inspection.ts';
 import { tooManyReadsError } from '../http/concurrency-limits.ts';
-import { abortOnClose } from '../http/stream-response.ts';
+import { createCloseSignal } from '../http/stream-response.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { requireThawed, SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
-import { decodeValue, type DecodedValue, valueDocument } from './decode-value.ts';
+import { decodeValue, type DecodedValue, toValueFields } from './decode-value.ts';
 import { sendSpooledResponse } from './send-spooled-response.ts';
 import {
   type OpenedView,
@@ -65,48 +65,78 @@ export class DiffService {
     query: InputOf<typeof routes.diffSnapshots>['query'],
     response: Response,
   ): Promise<void> {
-    const { before, beforeRevision, beforeTime, ...now } = query;
-    const isTimed = beforeTime !== undefined;
-    const { cluster, store } = isTimed ? await this.finder.find(caller, snapshot, query) : query;
+    const { before, beforeRevision, beforeTime, ...newQuery } = query;
+    const hasBeforeTime = beforeTime !== undefined;
+    const { cluster, store } = hasBeforeTime ? await this.finder.find(caller, snapshot, query) : query;
     const oldQuery = {
       // Another snapshot may be of another cluster.
       ...(before === undefined && { cluster, store }),
-      snapshot: before ?? (isTimed ? LATEST : snapshot),
+      snapshot: before ?? (hasBeforeTime ? LATEST : snapshot),
       revision: beforeRevision,
       time: beforeTime,
     };
-    const isNamed = before !== undefined || beforeRevision !== undefined || isTimed;
-    const oldPoint = isNamed ? await this.restorePoints.resolve(caller, oldQuery, response) : undefined;
-    const newPoint = await this.restorePoints.resolve(caller, { ...now, snapshot }, response);
-    await this.#send(caller, { ...newPoint, before: oldPoint }, response);
+    const isOldPointGiven = before !== undefined || beforeRevision !== undefined || hasBeforeTime;
+    const oldPoint = isOldPointGiven
+      ? await this.restorePoints.resolveQueryAndSetHeader(caller, oldQuery, response)
+      : undefined;
+    const newPoint = await this.restorePoints.resolveQueryAndSetHeader(
+      caller,
+      { ...newQuery, snapshot },
+      response,
+    );
+    await this.#sendDiffLines(caller, { ...newPoint, before: oldPoint }, response);
   }
 
   /** Sends one line of JSON for each changed key, and a final summary line. */
-  async #send(
+  async #sendDiffLines(
     caller: Principal,
-    { before, prefix, base64, namespace, noise, as, keysOnly, showSecrets, ...scope }: DiffQuery,
+    {
+      before,
+      prefix,
+      base64,
+      namespace,
+      noise: includeNoise,
+      as,
+      keysOnly,
+      showSecrets,
+      ...scope
+    }: DiffQuery,
     response: Response,
   ): Promise<void> {
     requireSecretAccess(caller, showSecrets);
-    const signal = abortOnClose(response);
+    const signal = createCloseSignal(response);
 
-    const streamDiff = async (oldView: OpenedView, now: OpenedView): Promise<void> => {
+    const streamDiff = async (oldView: OpenedView, newView: OpenedView): Promise<void> => {
       const exportSlot = await this.readLimits.exports.take(tooManyReadsError, signal);
       try {
-        for (const { found: foundSnapshot } of [oldView, now]) await requireThawed(this.boot, foundSnapshot);
-        const prefixes = [...new Set([...oldView.view.kubernetes, ...now.view.kubernetes])];
-        const opener = combineDecryptors(await oldView.cachedView.opener(), await now.cachedView.opener());
+        for (const { found: foundSnapshot } of [oldView, newView])
+          await requireThawed(this.boot, foundSnapshot);
+        const prefixes = [...new Set([...oldView.view.kubernetes, ...newView.view.kubernetes])];
+        const decryptor = combineDecryptors(
+          await oldView.cachedView.loadDecryptor(),
+          await newView.cachedView.loadDecryptor(),
+        );
         const omittedCounts = { keys: 0, objects: 0 };
-        const toChangeDocument = ({ change, key, place, before: was, after, lookAfter }: Change): Json => {
+        const toChangeDocument = ({
+          change,
+          key,
+          place,
+          before: oldValue,
+          after: newValue,
+          lookAfter,
+        }: Change): Json => {
           const { group = null, resource = null, name = null } = place ?? {};
           const toValueDocument = (value: ChangedValue | undefined): Json => {
             if (value === undefined) return null;
             const entry = { latin1: key, key: Buffer.from(key, 'latin1') };
-            const decodedValue = decodeValue(entry, value.bytes, opener, prefixes);
-            return valueDocument(noise || as === 'object' ? decodedValue : withoutNoisyFields(decodedValue), {
-              as,
-              showSecrets,
-            });
+            const decodedValue = decodeValue(entry, value.bytes, decryptor, prefixes);
+            return toValueFields(
+              includeNoise || as === 'object' ? decodedValue : withoutNoisyFields(decodedValue),
+              {
+                as,
+                showSecrets,
+              },
+            );
           };
           const objectNamespace = place?.namespace ?? null;
           const identity = {
@@ -119,24 +149,26 @@ export class DiffService {
           };
           const values: JsonObject = keysOnly
             ? {}
-            : { before: toValueDocument(was), after: toValueDocument(after) };
+            : { before: toValueDocument(oldValue), after: toValueDocument(newValue) };
           return { ...identity, ...values, lookAfter: lookAfter ?? null };
         };
-        let text = '';
-        let changes: Change[] = [];
+        let pendingJsonLines = '';
+        let pendingChanges: Change[] = [];
         let differenceCount = 0;
-        const flushChanges = async (write: (part: Uint8Array) => Promise<void>): Promise<void> => {
-          const entries = keysOnly ? [] : changes.map(({ key }) => ({ latin1: key }));
-          for (const { found: foundSnapshot } of oldView.found.id === now.found.id ? [now] : [oldView, now])
+        const auditAndFlushChanges = async (write: (part: Uint8Array) => Promise<void>): Promise<void> => {
+          const entries = keysOnly ? [] : pendingChanges.map(({ key }) => ({ latin1: key }));
+          for (const { found: foundSnapshot } of oldView.found.id === newView.found.id
+            ? [newView]
+            : [oldView, newView])
             await this.reader.auditRead(caller, foundSnapshot, entries, !showSecrets);
           if (!response.headersSent) response.status(200).set('Content-Type', 'application/jsonl');
-          await write(Buffer.from(text));
-          [text, changes] = ['', []];
+          await write(Buffer.from(pendingJsonLines));
+          [pendingJsonLines, pendingChanges] = ['', []];
         };
         const options = {
-          opener,
+          opener: decryptor,
           signal,
-          withNoise: noise,
+          withNoise: includeNoise,
           prefix: decodeQueryBytes(prefix, base64),
           isWanted: namespace === undefined ? undefined : createNamespaceKeyFilter(namespace, prefixes),
           onNoise: (noiseKind: 'key' | 'object') => {
@@ -144,14 +176,14 @@ export class DiffService {
           },
         };
         await sendSpooledResponse(this.readLimits, exportSlot, response, async (write) => {
-          for await (const change of iterateChangesBetween(oldView.view, now.view, options)) {
+          for await (const change of iterateChangesBetween(oldView.view, newView.view, options)) {
             differenceCount++;
-            changes.push(change);
-            text += `${toJson(toChangeDocument(change))}\n`;
-            if (text.length >= PART_CHARACTERS) await flushChanges(write);
+            pendingChanges.push(change);
+            pendingJsonLines += `${toJson(toChangeDocument(change))}\n`;
+            if (pendingJsonLines.length >= PART_CHARACTERS) await auditAndFlushChanges(write);
           }
-          text += `${toJson({ change: null, differ: differenceCount, leftOut: omittedCounts })}\n`;
-          await flushChanges(write);
+          pendingJsonLines += `${toJson({ change: null, differ: differenceCount, leftOut: omittedCounts })}\n`;
+          await auditAndFlushChanges(write);
         });
       } finally {
         exportSlot.free();
@@ -159,10 +191,10 @@ export class DiffService {
     };
 
     await this.reader
-      .withSnapshot(caller, scope, (now) => {
-        const { from } = getRevisionRange(now.cachedView.snapshot.summary);
-        const firstSide = before ?? { ...scope, snapshot: now.found.id, revision: from };
-        return this.reader.withSnapshot(caller, firstSide, (oldView) => streamDiff(oldView, now));
+      .withSnapshot(caller, scope, (newView) => {
+        const { from: firstRevision } = getRevisionRange(newView.cachedView.snapshot.summary);
+        const oldViewQuery = before ?? { ...scope, snapshot: newView.found.id, revision: firstRevision };
+        return this.reader.withSnapshot(caller, oldViewQuery, (oldView) => streamDiff(oldView, newView));
       })
       .catch((error: unknown) => {
         // The client has disconnected.

@@ -1,4 +1,4 @@
-import { printable } from '@etcd-kloset/errors';
+import { escapeForTerminal } from '@etcd-kloset/errors';
 import {
   findRevisionBeforeDeletion,
   type CompareOptions,
@@ -19,7 +19,7 @@ import { type Response } from 'express';
 import { ApiError } from '../api-error.ts';
 import { decodeQueryBytes } from '../contract/common.ts';
 import { tooManyReadsError } from '../http/concurrency-limits.ts';
-import { abortOnClose } from '../http/stream-response.ts';
+import { createCloseSignal } from '../http/stream-response.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { requireThawed } from '../snapshots/snapshot-finder.service.ts';
 import { withoutSecrets } from './decode-value.ts';
@@ -48,25 +48,28 @@ export class ExportService {
   /** Sends a tar archive of all objects below a prefix. @throws ApiError `look.no-such-key` when there are none */
   async sendArchive(
     caller: Principal,
-    { prefix, base64, namespace, all, showSecrets, ...scope }: ExportQuery,
+    { prefix, base64, namespace, all: includesOwnedObjects, showSecrets, ...scope }: ExportQuery,
     response: Response,
   ): Promise<void> {
     requireSecretAccess(caller, showSecrets);
-    const signal = abortOnClose(response);
+    const signal = createCloseSignal(response);
     await this.reader
-      .withSnapshot(caller, scope, async ({ view, cachedView, found }) => {
+      .withSnapshot(caller, scope, async ({ view, cachedView, found: foundSnapshot }) => {
         const exportSlot = await this.readLimits.exports.take(tooManyReadsError, signal);
         try {
-          await requireThawed(this.boot, found);
-          const opener = await cachedView.opener();
+          await requireThawed(this.boot, foundSnapshot);
+          const decryptor = await cachedView.loadDecryptor();
           const notes = new ExportNotes();
-          const readableView = showSecrets ? view : withoutSecrets(view, opener, () => notes.secrets++);
+          const readableView = showSecrets
+            ? view
+            : withoutSecrets(view, decryptor, () => notes.omittedSecretCount++);
           const attributes = { mode: 0o600, mtime: new Date(cachedView.snapshot.summary.time) };
           const keyPrefix = decodeQueryBytes(prefix, base64);
-          const isWanted =
+          const namespaceFilter =
             namespace === undefined ? undefined : createNamespaceKeyFilter(namespace, view.kubernetes);
-          const isSelected = (key: string): boolean => isInKeyRange({ prefix: keyPrefix, isWanted }, key);
-          await requireOneKubernetesCluster(view, { prefix: keyPrefix, isWanted });
+          const isSelected = (key: string): boolean =>
+            isInKeyRange({ prefix: keyPrefix, isWanted: namespaceFilter }, key);
+          await requireOneKubernetesCluster(view, { prefix: keyPrefix, isWanted: namespaceFilter });
           const stateBeforeDeletion =
             namespace === undefined
               ? undefined
@@ -75,20 +78,24 @@ export class ExportService {
             notes.add(
               `Objects of the namespace were deleted. Use revision=${stateBeforeDeletion.revision} to export them.`,
             );
-          let isAny = false;
+          let hasEntries = false;
           const addFiles: Parameters<typeof writeTar>[1] = async (add) => {
-            for await (const entries of batchEntries(view, { prefix: keyPrefix, isWanted, signal })) {
-              await this.reader.auditRead(caller, found, entries, !showSecrets);
-              if (!isAny) {
-                isAny = true;
+            for await (const entries of batchEntries(view, {
+              prefix: keyPrefix,
+              isWanted: namespaceFilter,
+              signal,
+            })) {
+              await this.reader.auditRead(caller, foundSnapshot, entries, !showSecrets);
+              if (!hasEntries) {
+                hasEntries = true;
                 response.status(200).set({
                   'Content-Type': 'application/x-tar',
-                  'Content-Disposition': `attachment; filename="${found.id}.tar"`,
+                  'Content-Disposition': `attachment; filename="${foundSnapshot.id}.tar"`,
                 });
               }
               const options = {
-                opener,
-                all,
+                opener: decryptor,
+                all: includesOwnedObjects,
                 types: await readApiServicesAndCrds(cachedView.view, entries),
                 signal,
               };
@@ -103,7 +110,7 @@ export class ExportService {
               );
               notes.addResult(result);
             }
-            if (!isAny)
+            if (!hasEntries)
               throw emptyExportError(decodeLatin1(keyPrefix), namespace, stateBeforeDeletion?.revision);
             await add({ name: 'NOTES.txt', bytes: notes.toFileContent(), ...attributes });
           };
@@ -137,9 +144,9 @@ async function* batchEntries(
 
 /** Collects the contents of the archive's NOTES.txt. */
 class ExportNotes {
-  secrets = 0;
+  omittedSecretCount = 0;
   readonly #lines: string[] = [];
-  readonly #madeAgain = new Map<string, number>();
+  readonly #omittedCountsByKind = new Map<string, number>();
   readonly #unknownFields = new Set<string>();
   #unreportedCount = 0;
 
@@ -149,30 +156,33 @@ class ExportNotes {
   }
 
   addResult({
-    madeAgain,
-    raw,
+    madeAgain: omittedCountsByKind,
+    raw: undecodedKeys,
     nodeCommands,
     unknownFields,
   }: Awaited<ReturnType<typeof exportObjects>>): void {
-    for (const [kind, count] of madeAgain)
-      this.#madeAgain.set(kind, (this.#madeAgain.get(kind) ?? 0) + count);
+    for (const [kind, count] of omittedCountsByKind)
+      this.#omittedCountsByKind.set(kind, (this.#omittedCountsByKind.get(kind) ?? 0) + count);
     for (const command of nodeCommands)
       this.add(
         `A node registers again without its custom labels and taints. To restore them, run: ${command}`,
       );
-    for (const { key, why: reason } of raw) this.add(`${key} is exported as its raw value: ${reason}`);
+    for (const { key, why: reason } of undecodedKeys)
+      this.add(`${key} is exported as its raw value: ${reason}`);
     for (const field of unknownFields) this.#unknownFields.add(field);
   }
 
   toFileContent(): Buffer {
-    const madeAgain = [...this.#madeAgain].map(([kind, count]) => `${count} ${kind}`);
+    const omittedCountTexts = [...this.#omittedCountsByKind].map(([kind, count]) => `${count} ${kind}`);
     const lines = [
-      ...(this.secrets > 0
-        ? [`Omitted ${this.secrets} values that may contain secrets. Use showSecrets=true to include them.`]
-        : []),
-      ...(madeAgain.length > 0
+      ...(this.omittedSecretCount > 0
         ? [
-            `Omitted because controllers recreate them: ${madeAgain.join(', ')}. Use all=true to include them.`,
+            `Omitted ${this.omittedSecretCount} values that may contain secrets. Use showSecrets=true to include them.`,
+          ]
+        : []),
+      ...(omittedCountTexts.length > 0
+        ? [
+            `Omitted because controllers recreate them: ${omittedCountTexts.join(', ')}. Use all=true to include them.`,
           ]
         : []),
       ...(this.#unknownFields.size > 0
@@ -181,7 +191,7 @@ class ExportNotes {
       ...this.#lines,
       ...(this.#unreportedCount > 0 ? [`And ${this.#unreportedCount} more.`] : []),
     ];
-    return Buffer.from(lines.map((line) => `${printable(line)}\n`).join(''));
+    return Buffer.from(lines.map((line) => `${escapeForTerminal(line)}\n`).join(''));
   }
 }
 

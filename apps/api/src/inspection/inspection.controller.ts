@@ -6,7 +6,7 @@ import { type InputOf } from '../contract/route.ts';
 import { buildRestoreManifest } from '../contract/routes/incidents.ts';
 import * as routes from '../contract/routes/inspection.ts';
 import { Caller, Input, Operation } from '../http/operation.ts';
-import { abortOnClose } from '../http/stream-response.ts';
+import { createCloseSignal } from '../http/stream-response.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { DiffService } from './diff.service.ts';
 import { ExportService } from './export.service.ts';
@@ -50,7 +50,7 @@ export class InspectionController {
     @Res() response: Response,
   ): Promise<void> {
     const valueQuery = { ...query, snapshot: params.snapshot };
-    sendJson(response, await this.keys.readHistory(caller, valueQuery, abortOnClose(response)));
+    sendJson(response, await this.keys.readHistory(caller, valueQuery, createCloseSignal(response)));
   }
 
   @Operation(routes.readKeyValue)
@@ -68,7 +68,7 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    const resolvedQuery = await this.restorePoints.resolve(
+    const resolvedQuery = await this.restorePoints.resolveQueryAndSetHeader(
       caller,
       { ...query, snapshot: params.snapshot },
       response,
@@ -85,11 +85,11 @@ export class InspectionController {
   ): Promise<void> {
     const { store, all = false, showSecrets = false, recreate } = body;
     const sources = body.sources.map((source) => ({ ...source, cluster, store }));
-    const { omissions: _, ...manifest } = await this.manifests.build(
+    const { omissions: _, ...manifest } = await this.manifests.buildRestoreManifest(
       caller,
       sources,
       { all, showSecrets, recreate },
-      abortOnClose(response),
+      createCloseSignal(response),
     );
     response.status(200).json(manifest);
   }
@@ -100,12 +100,12 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    const resolvedQuery = await this.restorePoints.resolve(
+    const resolvedQuery = await this.restorePoints.resolveQueryAndSetHeader(
       caller,
       { ...query, snapshot: params.snapshot },
       response,
     );
-    const text = await this.manifests.combine(caller, resolvedQuery, abortOnClose(response));
+    const text = await this.manifests.buildCombinedYaml(caller, resolvedQuery, createCloseSignal(response));
     response.status(200).type('application/yaml').end(text);
   }
 
@@ -115,7 +115,7 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    const resolvedQuery = await this.restorePoints.resolve(
+    const resolvedQuery = await this.restorePoints.resolveQueryAndSetHeader(
       caller,
       { ...query, snapshot: params.snapshot },
       response,

@@ -20,8 +20,9 @@ function sampleView(keys: readonly string[]): KeyView {
       const { from = '', to = '\uffff' } = toKeyBounds(range);
       for (const entry of entries) if (entry.latin1 >= from && entry.latin1 < to) yield [entry];
     },
-    read: () => Promise.reject(new Error('no value is read')),
-    versions: () => Promise.resolve(entries.slice(0, 1).map((entry) => ({ ...entry, isDeleted: false }))),
+    readValues: () => Promise.reject(new Error('no value is read')),
+    listKeyVersions: () =>
+      Promise.resolve(entries.slice(0, 1).map((entry) => ({ ...entry, isDeleted: false }))),
     close: () => Promise.resolve(),
   };
 }
@@ -49,8 +50,8 @@ describe('a view that is restricted to key prefixes', () => {
   });
 
   it('returns no versions of other keys', async () => {
-    expect(await view.versions(Buffer.from('/a'))).toEqual([]);
-    expect(await view.versions(Buffer.from('/b/d'))).toHaveLength(1);
+    expect(await view.listKeyVersions(Buffer.from('/a'))).toEqual([]);
+    expect(await view.listKeyVersions(Buffer.from('/b/d'))).toHaveLength(1);
   });
 });
 
@@ -70,7 +71,7 @@ it('keys that are too long for a cursor are still paginated', async () => {
         limit: 1,
         prefix: undefined,
         position: decodeKeyCursor(cursor === '' ? undefined : cursor),
-        begin: (range) => view.entries(range),
+        startListing: (range) => view.entries(range),
       },
     );
     found.push(...items.map(({ latin1 }) => latin1));
@@ -89,7 +90,7 @@ it('a list that started at a time continues at the same revision and snapshot', 
     limit: 1,
     prefix: undefined,
     position: undefined,
-    begin: (range) => view.entries(range),
+    startListing: (range) => view.entries(range),
   });
   const asked = { snapshot: 'latest', time: new Date(), revision: undefined };
   expect(pinToCursor(asked, decodeKeyCursor(next))).toEqual({

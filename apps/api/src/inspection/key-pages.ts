@@ -90,9 +90,9 @@ interface KeyPageRequest<Item extends KeyItem> {
   /** Distinguishes this list from others on the same view, by caller and options. */
   readonly name: string;
   /** Returns the length in bytes of an item's parent path, which can be longer than `prefix`. */
-  readonly depthOf?: (item: Item) => number;
+  readonly getParentPathLength?: (item: Item) => number;
   /** Starts the list. It must skip `range.after` and everything before it. */
-  readonly begin: (range: {
+  readonly startListing: (range: {
     readonly prefix: Uint8Array | undefined;
     readonly after: Uint8Array | undefined;
   }) => AsyncIterable<readonly Item[]>;
@@ -100,18 +100,30 @@ interface KeyPageRequest<Item extends KeyItem> {
 
 export async function readKeyPage<Item extends KeyItem>(
   lists: ResumableLists,
-  { snapshot, revision, limit, position, prefix, name, depthOf = () => 0, begin }: KeyPageRequest<Item>,
+  {
+    snapshot,
+    revision,
+    limit,
+    position,
+    prefix,
+    name,
+    getParentPathLength = () => 0,
+    startListing,
+  }: KeyPageRequest<Item>,
 ): Promise<Page<Item>> {
-  let [, cursorKey = null, skipCount = 0, depth = 0] = position ?? [];
+  let [, cursorKey = null, skipCount = 0, parentPathLength = 0] = position ?? [];
   const buildListCacheKey = (): string => JSON.stringify([name, decodeLatin1(prefix), cursorKey, skipCount]);
   let list = lists.get(buildListCacheKey());
   // An iterator serves each page once. A repeated request starts a new iterator.
   lists.delete(buildListCacheKey());
   if (list === undefined) {
     const afterKey = cursorKey === null ? undefined : Buffer.from(cursorKey, 'latin1');
-    const isDeeper = afterKey !== undefined && depth > (prefix?.length ?? 0);
+    const isCursorInSubfolder = afterKey !== undefined && parentPathLength > (prefix?.length ?? 0);
     list = new ResumableList(
-      begin({ prefix: isDeeper ? afterKey.subarray(0, depth) : prefix, after: afterKey }),
+      startListing({
+        prefix: isCursorInSubfolder ? afterKey.subarray(0, parentPathLength) : prefix,
+        after: afterKey,
+      }),
     );
     for (let keysToSkip = skipCount; keysToSkip > 0 && (await list.peek()) !== undefined; keysToSkip--)
       list.advance();
@@ -124,7 +136,7 @@ export async function readKeyPage<Item extends KeyItem>(
     items.push(item);
     bytes += item.latin1.length;
     if (JSON.stringify(item.latin1).length <= LONGEST_IN_CURSOR)
-      [cursorKey, skipCount, depth] = [item.latin1, 0, depthOf(item)];
+      [cursorKey, skipCount, parentPathLength] = [item.latin1, 0, getParentPathLength(item)];
     else skipCount++;
     item = (await list.peek()) as Item | undefined;
   }
@@ -132,6 +144,6 @@ export async function readKeyPage<Item extends KeyItem>(
   lists.set(buildListCacheKey(), list);
   return {
     items,
-    next: encodeCursor([snapshot, cursorKey, skipCount, depth, revision] satisfies KeyPosition),
+    next: encodeCursor([snapshot, cursorKey, skipCount, parentPathLength, revision] satisfies KeyPosition),
   };
 }

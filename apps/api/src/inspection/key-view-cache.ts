@@ -30,9 +30,9 @@ export interface CachedView {
   readonly view: SnapshotKeyView;
   readonly lists: ResumableLists;
   /** Decrypts values that Kubernetes encrypted at rest, using the configuration attached to the snapshot. */
-  opener(): Promise<ValueDecryptor>;
+  loadDecryptor(): Promise<ValueDecryptor>;
   /** The custom resources that the cluster defines. */
-  readonly defined: () => Promise<readonly Resource[]>;
+  readonly listCustomResources: () => Promise<readonly Resource[]>;
 }
 
 const LIMITS = { views: 16, bytes: 256 * 1024 * 1024, idleMs: 5 * 60_000 };
@@ -46,14 +46,18 @@ export class KeyViewCache {
   readonly #views: LRUCache<string, CachedView>;
   readonly #opening = new Map<string, Promise<CachedView>>();
 
-  constructor(stores: Pick<Boot['stores'], 'open'>, lookups: SlotPool, limits: typeof LIMITS = LIMITS) {
+  constructor(
+    stores: Pick<Boot['stores'], 'open'>,
+    lookups: SlotPool,
+    allowedPrefixes: typeof LIMITS = LIMITS,
+  ) {
     this.#stores = stores;
     this.#lookups = lookups;
     this.#views = new LRUCache({
-      max: limits.views,
-      maxSize: limits.bytes,
+      max: allowedPrefixes.views,
+      maxSize: allowedPrefixes.bytes,
       sizeCalculation: ({ view }) => Math.max(1, view.heldBytes),
-      ttl: limits.idleMs,
+      ttl: allowedPrefixes.idleMs,
       ttlAutopurge: true,
       updateAgeOnGet: true,
     });
@@ -80,7 +84,7 @@ export class KeyViewCache {
     const snapshot = await openSnapshot(store, ring, id, cluster);
     const { free: releaseSlot } = await this.#lookups.take(tooManyReadsError);
     const view = await viewSnapshot(snapshot, { revision }).finally(releaseSlot);
-    let opener: Promise<ValueDecryptor> | undefined;
+    let decryptorPromise: Promise<ValueDecryptor> | undefined;
     let customResources: Promise<readonly Resource[]> | undefined;
     const loadCustomResources = async (): Promise<readonly Resource[]> => {
       const lookupSlot = await this.#lookups.take(tooManyReadsError);
@@ -90,14 +94,14 @@ export class KeyViewCache {
       snapshot,
       view,
       lists: new LRUCache({ max: MOST_LISTS }),
-      opener: () =>
-        (opener ??= createValueDecryptor(snapshot).catch((error: unknown) => {
-          opener = undefined;
+      loadDecryptor: () =>
+        (decryptorPromise ??= createValueDecryptor(snapshot).catch((error: unknown) => {
+          decryptorPromise = undefined;
           // An attachment that is not a valid encryption configuration provides no keys.
           if (error instanceof KubernetesError) return createDecryptor([]);
           throw error;
         })),
-      defined: () =>
+      listCustomResources: () =>
         (customResources ??= loadCustomResources().catch((error: unknown) => {
           customResources = undefined;
           throw error;
@@ -115,8 +119,8 @@ function getAllowedPrefixes({ keyPrefixes }: Principal): readonly string[] | und
   return prefixes?.filter((prefix, at) => !prefixes.slice(0, at).some((each) => prefix.startsWith(each)));
 }
 
-function isWithinPrefixes(limits: readonly string[] | undefined, key: string): boolean {
-  return limits?.some((prefix) => key.startsWith(prefix)) ?? true;
+function isWithinPrefixes(allowedPrefixes: readonly string[] | undefined, key: string): boolean {
+  return allowedPrefixes?.some((prefix) => key.startsWith(prefix)) ?? true;
 }
 
 /** Whether the caller may see a single key. */
@@ -126,25 +130,25 @@ export function isVisibleTo(caller: Principal, key: string): boolean {
 
 /** Restricts a view to the caller's key prefixes. Iterating it yields to the event loop after each block. */
 export function restrictView(caller: Principal, view: KeyView): KeyView {
-  const limits = getAllowedPrefixes(caller);
-  const isVisible = (key: string): boolean => isWithinPrefixes(limits, key);
+  const allowedPrefixes = getAllowedPrefixes(caller);
+  const isVisible = (key: string): boolean => isWithinPrefixes(allowedPrefixes, key);
   return {
     title: view.title,
     revision: view.revision,
     compactRevision: view.compactRevision,
     kubernetes: view.kubernetes,
     async *entries(range: KeyRange = {}): AsyncGenerator<readonly KeyEntry[]> {
-      for (const prefix of intersectPrefixes(range, limits)) {
+      for (const prefix of intersectPrefixes(range, allowedPrefixes)) {
         for await (const block of view.entries({ ...range, prefix })) {
           yield block;
           await nextTurn();
         }
       }
     },
-    read: (entries, take, signal) => view.read(entries, take, signal),
-    versions: async (key) => (isVisible(decodeLatin1(key)) ? view.versions(key) : []),
-    deleted: async (isWanted, withRecreated) =>
-      (await view.deleted?.((key) => isVisible(key) && isWanted(key), withRecreated)) ?? [],
+    readValues: (entries, take, signal) => view.readValues(entries, take, signal),
+    listKeyVersions: async (key) => (isVisible(decodeLatin1(key)) ? view.listKeyVersions(key) : []),
+    listDeletedKeys: async (isWanted, withRecreated) =>
+      (await view.listDeletedKeys?.((key) => isVisible(key) && isWanted(key), withRecreated)) ?? [],
     close: () => view.close(),
   };
 }
@@ -152,12 +156,12 @@ export function restrictView(caller: Principal, view: KeyView): KeyView {
 /** The prefixes of a range that lie within the allowed prefixes. */
 function intersectPrefixes(
   { prefix, after }: KeyRange,
-  limits: readonly string[] | undefined,
+  allowedPrefixes: readonly string[] | undefined,
 ): (Uint8Array | undefined)[] {
-  if (limits === undefined) return [prefix];
+  if (allowedPrefixes === undefined) return [prefix];
   const requestedPrefix = decodeLatin1(prefix);
   const afterKey = decodeLatin1(after);
-  return limits
+  return allowedPrefixes
     .filter((limit) => limit.startsWith(requestedPrefix) || requestedPrefix.startsWith(limit))
     .map((limit) => (limit.length > requestedPrefix.length ? limit : requestedPrefix))
     .filter((part) => afterKey < part || afterKey.startsWith(part))

@@ -24,7 +24,7 @@ import { type Page, decodeCursor, encodeCursor } from '../http/pagination.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService, type SnapshotScope } from '../snapshots/snapshot-finder.service.ts';
-import { valueDocument } from './decode-value.ts';
+import { toValueFields } from './decode-value.ts';
 import { readKeyPage, pinToCursor, decodeKeyCursor } from './key-pages.ts';
 import { isVisibleTo } from './key-view-cache.ts';
 import {
@@ -64,13 +64,13 @@ export class KeysService {
     const { limit, recursive, contains } = query;
     const position = decodeKeyCursor(query.cursor);
     const pinnedQuery = pinToCursor({ ...query, snapshot: reference }, position);
-    const resolvedQuery = await this.restorePoints.resolve(caller, pinnedQuery, response);
-    return this.reader.withSnapshot(caller, resolvedQuery, async (look) => {
-      const { cachedView, found: foundSnapshot } = look;
-      const view = contains === undefined ? look.view : filterByText(look.view, contains);
+    const resolvedQuery = await this.restorePoints.resolveQueryAndSetHeader(caller, pinnedQuery, response);
+    return this.reader.withSnapshot(caller, resolvedQuery, async (openedView) => {
+      const { cachedView, found: foundSnapshot } = openedView;
+      const view = contains === undefined ? openedView.view : filterByText(openedView.view, contains);
       const prefix = decodeQueryBytes(query.prefix, query.base64);
       const name = JSON.stringify([caller.name, recursive, contains]);
-      const list = {
+      const pageRequest = {
         snapshot: foundSnapshot.id,
         revision: resolvedQuery.revision,
         limit,
@@ -80,19 +80,22 @@ export class KeysService {
       };
       const { items, ...pageFields } = recursive
         ? mapPage(
-            await readKeyPage<KeyEntry>(cachedView.lists, { ...list, begin: (range) => view.entries(range) }),
+            await readKeyPage<KeyEntry>(cachedView.lists, {
+              ...pageRequest,
+              startListing: (range) => view.entries(range),
+            }),
             toKeyDocument,
           )
         : mapPage(
             await readKeyPage<ListingItem>(cachedView.lists, {
-              ...list,
-              depthOf: getParentPathLength,
-              begin: (range) => listFolder(view, range),
+              ...pageRequest,
+              getParentPathLength,
+              startListing: (range) => listFolder(view, range),
             }),
             toListingItemDocument,
           );
       const { revision, compactRevision } = view;
-      return { ...toSnapshotLocationFields(look), revision, compactRevision, items, ...pageFields };
+      return { ...toSnapshotLocationFields(openedView), revision, compactRevision, items, ...pageFields };
     });
   }
 
@@ -103,13 +106,17 @@ export class KeysService {
     query: InputOf<typeof routes.listKeyVersions>['query'],
   ): Promise<object> {
     const [snapshot, startPosition] = decodeCursor(query.cursor, versionPosition) ?? [reference, 0];
-    return this.reader.withSnapshot(caller, { ...query, snapshot }, async (look) => {
-      const versions = await findKeyVersions(look.view, query, look.cachedView.defined);
+    return this.reader.withSnapshot(caller, { ...query, snapshot }, async (openedView) => {
+      const versions = await findKeyVersions(
+        openedView.view,
+        query,
+        openedView.cachedView.listCustomResources,
+      );
       const end = startPosition + query.limit;
       return {
-        ...toSnapshotLocationFields(look),
+        ...toSnapshotLocationFields(openedView),
         items: versions.slice(startPosition, end).map(toKeyDocument),
-        ...(end < versions.length && { next: encodeCursor([look.found.id, end]) }),
+        ...(end < versions.length && { next: encodeCursor([openedView.found.id, end]) }),
       };
     });
   }
@@ -121,15 +128,15 @@ export class KeysService {
     query: InputOf<typeof routes.readKeyValue>['query'],
     response: Response,
   ): Promise<object> {
-    const resolvedQuery = await this.restorePoints.resolve(
+    const resolvedQuery = await this.restorePoints.resolveQueryAndSetHeader(
       caller,
       { ...query, snapshot: reference },
       response,
     );
-    return this.reader.withAuditedValue(caller, resolvedQuery, (look, entry, value) => ({
-      ...toSnapshotLocationFields(look),
+    return this.reader.withAuditedValue(caller, resolvedQuery, (openedView, entry, value) => ({
+      ...toSnapshotLocationFields(openedView),
       ...toKeyDocument(entry),
-      ...valueDocument(value, query),
+      ...toValueFields(value, query),
     }));
   }
 
@@ -198,25 +205,25 @@ function mapPage<Item>({ items, ...rest }: Page<Item>, documentOf: (item: Item) 
 
 /** The length of the parent path of a key or level. A leading slash does not count as a level. */
 function getParentPathLength({ latin1, entry }: ListingItem): number {
-  const slash = latin1.lastIndexOf('/', latin1.length - (entry === undefined ? 2 : 1));
-  return slash <= 0 ? 0 : slash + 1;
+  const slashIndex = latin1.lastIndexOf('/', latin1.length - (entry === undefined ? 2 : 1));
+  return slashIndex <= 0 ? 0 : slashIndex + 1;
 }
 
 function toHistoryItem({
   entry,
   after,
   until,
-  written,
+  written: writtenAt,
   from,
-  isBack,
+  isBack: isReinstated,
 }: KeyEvent): KeyHistoryView['items'][number] {
   const isDeleted = entry?.isDeleted !== false;
   return {
     snapshot: (from ?? until).id,
-    time: written?.toISOString() ?? until.time,
+    time: writtenAt?.toISOString() ?? until.time,
     ...(after !== undefined && { after: after.time }),
     ...(entry !== undefined && { revision: entry.modRevision }),
     ...(isDeleted ? { deleted: true } : { size: entry.valueSize }),
-    ...(isBack && { back: true }),
+    ...(isReinstated && { back: true }),
   };
 }

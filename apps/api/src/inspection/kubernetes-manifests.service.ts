@@ -67,17 +67,17 @@ export class ManifestsService {
   /**
    * Combines the selected objects of one snapshot into one manifest.
    *
-   * @throws ApiError `look.no-object` if nothing can be applied; the errors of `build`
+   * @throws ApiError `look.no-object` if nothing can be applied; the errors of `buildRestoreManifest`
    */
-  async combine(
+  async buildCombinedYaml(
     caller: Principal,
-    { key: keys, all, showSecrets, ...scope }: ManifestsQuery,
+    { key: keys, all: includesOwnedObjects, showSecrets, ...scope }: ManifestsQuery,
     signal: AbortSignal,
   ): Promise<string> {
-    const { yaml, included, omissions } = await this.build(
+    const { yaml, included, omissions } = await this.buildRestoreManifest(
       caller,
       [{ ...scope, keys }],
-      { all, showSecrets },
+      { all: includesOwnedObjects, showSecrets },
       signal,
     );
     if (included.length > 0) return yaml;
@@ -91,10 +91,10 @@ export class ManifestsService {
    *
    * @throws ApiError `look.no-such-key` if a key does not exist, `http.bad-parameter` if the selection is too large
    */
-  async build(
+  async buildRestoreManifest(
     caller: Principal,
     sources: readonly ManifestSource[],
-    { all, showSecrets, recreate }: ManifestOptions,
+    { all: includesOwnedObjects, showSecrets, recreate }: ManifestOptions,
     signal: AbortSignal,
   ): Promise<RestoreManifestView & { readonly omissions: readonly string[] }> {
     requireSecretAccess(caller, showSecrets);
@@ -110,33 +110,38 @@ export class ManifestsService {
         const exportSlot = await this.readLimits.exports.take(tooManyReadsError, signal);
         try {
           await requireThawed(this.boot, found);
-          const opener = await cachedView.opener();
+          const decryptor = await cachedView.loadDecryptor();
           const entries = await (deleted ? findDeletedEntries : findEntries)(view, keys, budget);
           const outcomes = new Map<KeyEntry, 'included' | 'secret' | 'not-an-object'>();
           const readableView = showSecrets
             ? view
-            : withoutSecrets(view, opener, (entry) => outcomes.set(entry, 'secret'));
+            : withoutSecrets(view, decryptor, (entry) => outcomes.set(entry, 'secret'));
           const options = {
-            opener,
-            all,
+            opener: decryptor,
+            all: includesOwnedObjects,
             recreate,
             types: await readApiServicesAndCrds(cachedView.view, entries),
             signal,
           };
-          const { madeAgain } = await exportObjects(readableView, entries, options, (file) => {
-            const isManifest = file.path.endsWith('.yaml');
-            outcomes.set(file.key, isManifest ? 'included' : 'not-an-object');
-            if (isManifest) files.push(file);
-            return Promise.resolve();
-          });
-          for (const [kind, count] of madeAgain)
+          const { madeAgain: omittedCountsByKind } = await exportObjects(
+            readableView,
+            entries,
+            options,
+            (file) => {
+              const isManifest = file.path.endsWith('.yaml');
+              outcomes.set(file.key, isManifest ? 'included' : 'not-an-object');
+              if (isManifest) files.push(file);
+              return Promise.resolve();
+            },
+          );
+          for (const [kind, count] of omittedCountsByKind)
             ownedObjectCounts.set(kind, (ownedObjectCounts.get(kind) ?? 0) + count);
           for (const entry of entries) {
             const { group, resource, namespace, name } = parseObjectKey(entry.latin1, view.kubernetes) ?? {};
-            const object = { key: formatKey(entry.latin1), group, resource, namespace, name };
+            const objectIdentity = { key: formatKey(entry.latin1), group, resource, namespace, name };
             const reason = outcomes.get(entry) ?? 'owned';
-            if (reason === 'included') includedObjects.push(object);
-            else omittedObjects.push({ ...object, reason });
+            if (reason === 'included') includedObjects.push(objectIdentity);
+            else omittedObjects.push({ ...objectIdentity, reason });
           }
           await this.reader.auditRead(
             caller,
@@ -237,7 +242,7 @@ async function findDeletedEntries(
   budget: Budget,
 ): Promise<readonly KeyEntry[]> {
   const requestedKeys = new Set(keys.map((key) => decodeLatin1(Buffer.from(key))));
-  const entries = ((await view.deleted?.((key) => requestedKeys.has(key), true)) ?? []).map(
+  const entries = ((await view.listDeletedKeys?.((key) => requestedKeys.has(key), true)) ?? []).map(
     ({ entry }) => entry,
   );
   for (const entry of entries) requestedKeys.delete(entry.latin1);

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { PassThrough, type Writable } from 'node:stream';
 import { streamThroughSpool } from '@etcd-kloset/restore';
 import { type Slot } from '../http/concurrency-limits.ts';
-import { sendParts } from '../http/stream-response.ts';
+import { streamBodyAndEnd } from '../http/stream-response.ts';
 import { type ReadLimitsService } from '../snapshots/read-limits.service.ts';
 
 /**
@@ -16,18 +16,18 @@ type Spool = Pick<ReadLimitsService, 'spool' | 'spoolFolder'>;
  * Streams a response of unknown size. If other requests wait for the slot, the rest is generated at full
  * speed into the disk spool, so that a slow client does not block them.
  *
- * @param make generates the body; its `write` rejects after the client has disconnected
+ * @param produceBody generates the body; its `write` rejects after the client has disconnected
  */
 export async function sendSpooledResponse(
   limits: Spool,
-  place: Slot,
+  slot: Slot,
   response: Writable,
-  make: (write: (part: Uint8Array) => Promise<void>) => Promise<void>,
+  produceBody: (write: (part: Uint8Array) => Promise<void>) => Promise<void>,
 ): Promise<void> {
   const output = new PassThrough({ highWaterMark: AHEAD_BYTES });
   // The reader gets the error through iteration. This listener covers the case that no reader is left.
   output.on('error', () => undefined);
-  const production = make(async (part) => {
+  const producerPromise = produceBody(async (part) => {
     if (output.destroyed) throw new Error('The client has disconnected.');
     if (!output.write(part)) await once(output, 'drain');
   }).then(
@@ -35,10 +35,10 @@ export async function sendSpooledResponse(
     (error: unknown) => void output.destroy(error as Error),
   );
   try {
-    await sendParts(response, spoolIncrementally(output, limits, place));
+    await streamBodyAndEnd(response, spoolIncrementally(output, limits, slot));
   } finally {
     output.destroy(new Error('The client has disconnected.'));
-    await production;
+    await producerPromise;
   }
 }
 
@@ -49,20 +49,20 @@ export async function sendSpooledResponse(
 async function* spoolIncrementally(
   parts: AsyncIterable<Uint8Array>,
   { spool, spoolFolder }: Spool,
-  { releaseRequest, free }: Slot,
+  { releaseRequest, free: releaseSlot }: Slot,
 ): AsyncGenerator<Uint8Array> {
   const source = parts[Symbol.asyncIterator]();
   for (;;) {
-    let reservations: (() => void)[] | undefined;
-    let leftOver: Uint8Array | undefined;
+    let releaseCallbacks: (() => void)[] | undefined;
+    let overflowPart: Uint8Array | undefined;
     const takeReservedParts = async function* (): AsyncGenerator<Uint8Array> {
       for (let step = await source.next(); step.done !== true; step = await source.next()) {
-        const reservation = reservations && spool.reserve(step.value.length);
-        if (reservations !== undefined && reservation === undefined) {
-          leftOver = step.value;
+        const releaseSpace = releaseCallbacks && spool.reserve(step.value.length);
+        if (releaseCallbacks !== undefined && releaseSpace === undefined) {
+          overflowPart = step.value;
           return;
         }
-        if (reservation !== undefined) reservations?.push(reservation);
+        if (releaseSpace !== undefined) releaseCallbacks?.push(releaseSpace);
         yield step.value;
       }
     };
@@ -71,19 +71,19 @@ async function* spoolIncrementally(
       {
         folder: spoolFolder,
         releaseRequest,
-        reserve: () => {
-          const firstReservation = spool.reserve(AHEAD_BYTES);
-          if (firstReservation === undefined) return undefined;
-          firstReservation();
-          const ownReservations = (reservations = []) as (() => void)[];
-          return () => ownReservations.forEach((giveBack) => giveBack());
+        reserveDiskSpace: () => {
+          const releaseInitialSpace = spool.reserve(AHEAD_BYTES);
+          if (releaseInitialSpace === undefined) return undefined;
+          releaseInitialSpace();
+          const ownReleaseCallbacks = (releaseCallbacks = []) as (() => void)[];
+          return () => ownReleaseCallbacks.forEach((giveBack) => giveBack());
         },
         onSpooled: () => {
-          if (leftOver === undefined) free();
+          if (overflowPart === undefined) releaseSlot();
         },
       },
     );
-    if (leftOver === undefined) return;
-    yield leftOver;
+    if (overflowPart === undefined) return;
+    yield overflowPart;
   }
 }

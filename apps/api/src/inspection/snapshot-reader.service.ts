@@ -62,7 +62,7 @@ export class SnapshotReaderService {
   async withSnapshot<Result>(
     caller: Principal,
     { snapshot, revision, ...scope }: ViewQuery,
-    work: (look: OpenedView) => Promise<Result>,
+    work: (openedView: OpenedView) => Promise<Result>,
   ): Promise<Result> {
     const foundSnapshot = await this.finder.find(caller, snapshot, scope);
     try {
@@ -83,43 +83,43 @@ export class SnapshotReaderService {
   /**
    * Reads one value and emits the audit event for it.
    *
-   * @param make builds the response; if it throws, no event is emitted
-   * @throws ApiError `auth.no-secrets`, `look.no-such-key`, `download.too-many`
+   * @param buildResponse builds the response; if it throws, no event is emitted
+   * @throws ApiError `auth.no-secrets`, `openedView.no-such-key`, `download.too-many`
    */
   async withAuditedValue<Result>(
     caller: Principal,
     { revision, showSecrets, ...scope }: ValueQuery,
-    make: (look: OpenedView, entry: KeyEntry, value: DecodedValue) => Result | Promise<Result>,
+    buildResponse: (openedView: OpenedView, entry: KeyEntry, value: DecodedValue) => Result | Promise<Result>,
   ): Promise<Result> {
     requireSecretAccess(caller, showSecrets);
-    const readValue = async (look: OpenedView): Promise<Result> => {
-      const { view, cachedView, found: foundSnapshot } = look;
-      const versions = await findKeyVersions(view, scope, cachedView.defined);
+    const readValue = async (openedView: OpenedView): Promise<Result> => {
+      const { view, cachedView, found: foundSnapshot } = openedView;
+      const versions = await findKeyVersions(view, scope, cachedView.listCustomResources);
       const entry = findVersionAtRevision(
         versions,
         cachedView.snapshot.summary,
         revision ?? view.revision,
         view.revision,
       );
-      const opener = await cachedView.opener();
+      const decryptor = await cachedView.loadDecryptor();
       const { free: releaseSlot } = await this.readLimits.lookups.take(tooManyReadsError);
       let value: DecodedValue | undefined;
       try {
-        await view.read([entry], (_, bytes) => {
-          value = decodeValue(entry, bytes, opener, view.kubernetes);
+        await view.readValues([entry], (_, bytes) => {
+          value = decodeValue(entry, bytes, decryptor, view.kubernetes);
         });
       } finally {
         releaseSlot();
       }
-      const answer = await make(look, entry, value!);
+      const answer = await buildResponse(openedView, entry, value!);
       await this.auditRead(caller, foundSnapshot, [entry], !showSecrets);
       return answer;
     };
-    return this.withSnapshot(caller, scope, (look) =>
+    return this.withSnapshot(caller, scope, (openedView) =>
       // The default view has every version in the snapshot. A later revision needs a view that includes the
       // change log.
-      revision === undefined || revision <= look.view.revision
-        ? readValue(look)
+      revision === undefined || revision <= openedView.view.revision
+        ? readValue(openedView)
         : this.withSnapshot(caller, { ...scope, revision }, readValue),
     );
   }
@@ -144,8 +144,8 @@ export class SnapshotReaderService {
 }
 
 /** @throws ApiError `auth.no-secrets` */
-export function requireSecretAccess({ showSecrets }: Principal, isAsked: boolean): void {
-  if (!isAsked || showSecrets === true) return;
+export function requireSecretAccess({ showSecrets }: Principal, areSecretsRequested: boolean): void {
+  if (!areSecretsRequested || showSecrets === true) return;
   throw new ApiError('auth.no-secrets', 'Your key may not ask for the values of Secrets.', {
     advice: 'Omit showSecrets, or use an API key that has showSecrets in the configuration.',
   });
@@ -170,19 +170,19 @@ export async function findKeyVersions(
   listCustomResources: () => Promise<readonly Resource[]>,
 ): Promise<readonly KeyVersion[]> {
   const givenKey = decodeQueryBytes(key, base64)!;
-  const exactVersions = await view.versions(givenKey);
+  const exactVersions = await view.listKeyVersions(givenKey);
   if (exactVersions.length > 0) return exactVersions;
   const candidateKeys = base64
     ? []
     : await listCandidateKeysForName(key, {
         namespace,
         prefixes: view.kubernetes,
-        defined: listCustomResources,
+        loadCustomResources: listCustomResources,
       });
   // A trailing slash names a whole resource kind, not one key.
-  const exactKeys = candidateKeys.filter((place) => !place.endsWith('/'));
+  const exactKeys = candidateKeys.filter((candidate) => !candidate.endsWith('/'));
   for (const candidateKey of exactKeys) {
-    const versions = await view.versions(Buffer.from(candidateKey));
+    const versions = await view.listKeyVersions(Buffer.from(candidateKey));
     if (versions.length > 0) return versions;
   }
   const namespaceSuffix = formatNamespaceSuffix(exactKeys, view.kubernetes);
@@ -194,11 +194,12 @@ function findVersionAtRevision(
   versions: readonly KeyVersion[],
   snapshot: Parameters<typeof requireRevisionInSnapshot>[0],
   revision: number,
-  viewed: number,
+  viewRevision: number,
 ): KeyVersion {
   const version = versions.findLast(({ modRevision }) => modRevision <= revision);
   // The version that was current at the compaction is kept, however old it is.
-  if (version?.modRevision !== revision && revision !== viewed) requireRevisionInSnapshot(snapshot, revision);
+  if (version?.modRevision !== revision && revision !== viewRevision)
+    requireRevisionInSnapshot(snapshot, revision);
   if (version !== undefined && !version.isDeleted) return version;
   const name = formatKey(versions[0]!.latin1);
   const absenceReason =
@@ -206,8 +207,8 @@ function findVersionAtRevision(
   throw noSuchKeyError(name, `snapshot ${snapshot.id} at revision ${revision}: it ${absenceReason}`);
 }
 
-export function noSuchKeyError(message: string, where: string): ApiError {
-  return new ApiError('look.no-such-key', `There is no ${message} in ${where}.`, {
+export function noSuchKeyError(keyDescription: string, where: string): ApiError {
+  return new ApiError('look.no-such-key', `There is no ${keyDescription} in ${where}.`, {
     advice:
       'GET /v1/snapshots/{snapshot}/levels lists the keys that your API key may see. Name objects as in kubectl, such as deployment/web, with their namespace. A deleted key may be in an older snapshot or at an earlier revision.',
   });
@@ -218,19 +219,19 @@ const MOST_CHARACTERS = 14_000;
 const LONGEST_KEY = 1000;
 
 function* batchKeyNames(entries: readonly Pick<KeyEntry, 'latin1'>[]): Generator<string[]> {
-  let part: string[] = [];
-  let characters = 0;
+  let batch: string[] = [];
+  let characterCount = 0;
   for (const { latin1 } of entries) {
     const key = truncateKey(formatKey(latin1));
-    if (characters + key.length > MOST_CHARACTERS) {
-      yield part;
-      part = [];
-      characters = 0;
+    if (characterCount + key.length > MOST_CHARACTERS) {
+      yield batch;
+      batch = [];
+      characterCount = 0;
     }
-    part.push(key);
-    characters += key.length + 3;
+    batch.push(key);
+    characterCount += key.length + 3;
   }
-  if (part.length > 0) yield part;
+  if (batch.length > 0) yield batch;
 }
 
 function truncateKey(key: string): string {

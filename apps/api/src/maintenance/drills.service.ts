@@ -27,7 +27,7 @@ export class DrillsService {
     const showsOutput =
       caller.showSecrets === true &&
       caller.keyPrefixes === undefined &&
-      this.boot.stores.can(store, 'decrypt');
+      this.boot.stores.hasKeyFor(store, 'decrypt');
     const openedStore = await this.boot.stores.open(store, showsOutput ? 'decrypt' : 'read');
     const cluster = clusterByName(openedStore.store, openedStore.ring, name);
     // The job is read before the reports. If the job ends between the two reads, the caller sees it as running and asks again.

@@ -34,7 +34,7 @@ export class MaintenanceService {
 
   /** Queues a prune or a check ahead of its schedule. */
   async queueTask(store: string, task: StoreTask, requestedBy: string): Promise<MaintenanceView> {
-    const queue = requireQueue(this.queues.keeping, store);
+    const queue = requireQueue(this.queues.maintenance, store);
     await this.redisMonitor.runIfAvailable(() =>
       addUniqueJob(queue, task, { version: 1, store, task, requestedBy }),
     );
@@ -51,7 +51,7 @@ export class MaintenanceService {
     const { name: cluster, store: homeStore } = await this.clusterAccess.requireCluster(caller, clusterName);
     const store = query.store ?? homeStore;
     const queue = requireQueue(this.queues.drills, store);
-    const folder = (await this.boot.stores.keyOf(store)).clusterIdOf(cluster);
+    const folder = (await this.boot.stores.loadKeyRingForReading(store)).getClusterId(cluster);
     const restorePoint =
       (query.revision ?? query.time) === undefined
         ? undefined
@@ -75,9 +75,9 @@ export class MaintenanceService {
 
   /** @throws PlatformError `store.unknown` */
   async readStatus(store: string): Promise<MaintenanceView> {
-    const queue = requireQueue(this.queues.keeping, store);
+    const queue = requireQueue(this.queues.maintenance, store);
     const { maintenance } = this.boot.stores.config(store);
-    const { prune, check, failed: failedRuns } = await this.runHistory.read(store);
+    const { prune: lastPrune, check: lastCheck, failed: failedRuns } = await this.runHistory.read(store);
     const readTaskState = async (task: StoreTask): Promise<(typeof TASK_STATES)[number]> => {
       const state = await this.redisMonitor.runIfAvailable(() => orRedisError(queue.getJobState(task)));
       if (state === 'unknown' || isFinished(state)) return 'idle';
@@ -90,19 +90,19 @@ export class MaintenanceService {
         everySeconds: maintenance.pruneEvery / 1000,
         state: await readTaskState('prune'),
         ...describeFailedRun(failedRuns.prune),
-        ...(prune === undefined ? {} : { last: prune }),
+        ...(lastPrune === undefined ? {} : { last: lastPrune }),
       },
       check: {
         everySeconds: DAY_SECONDS,
         state: await readTaskState('check'),
         ...describeFailedRun(failedRuns.check),
-        ...(check === undefined
+        ...(lastCheck === undefined
           ? {}
           : {
               last: {
-                ...check,
-                clusters: check.clusters.length,
-                damaged: check.clusters
+                ...lastCheck,
+                clusters: lastCheck.clusters.length,
+                damaged: lastCheck.clusters
                   .filter(({ problems }) => problems > 0)
                   .map(({ cluster, problems, snapshots }) => ({ cluster, problems, snapshots })),
               },

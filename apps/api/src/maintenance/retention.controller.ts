@@ -23,7 +23,9 @@ export class RetentionController {
     @Input() { params, query, body }: InputOf<typeof routes.acceptRetention>,
     @Caller() caller: Principal,
   ): Promise<Answer<OrderView>> {
-    return toOrderResponse(await this.retention.accept(caller, params.cluster, query, body.snapshot));
+    return toOrderResponse(
+      await this.retention.acceptSnapshotAnomalies(caller, params.cluster, query, body.snapshot),
+    );
   }
 
   @Operation(routes.pinSnapshot)

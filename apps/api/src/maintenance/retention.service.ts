@@ -13,7 +13,7 @@ import {
   type Principal,
   type RegisteredCluster,
   planRetention,
-  signOrder,
+  signMaintenanceOrder,
 } from '@etcd-kloset/platform';
 import { pollUntil } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
@@ -41,22 +41,22 @@ export class RetentionService {
     clusterName: string,
     query: InputOf<typeof routes.previewRetention>['query'],
   ): Promise<RetentionPage> {
-    const cluster = await this.clusterAccess.requireCached(caller, clusterName);
+    const cluster = await this.clusterAccess.requireClusterOrLastKnown(caller, clusterName);
     const store = query.store ?? cluster.store;
-    requireQueue(this.queues.keeping, store);
+    requireQueue(this.queues.maintenance, store);
     return this.#buildRetentionPreview(cluster, store, query);
   }
 
-  async accept(
+  async acceptSnapshotAnomalies(
     caller: Principal,
     clusterName: string,
     query: InputOf<typeof routes.acceptRetention>['query'],
     snapshot: string,
   ): Promise<OrderView> {
     const { name, store } = await this.clusterAccess.requireCluster(caller, clusterName);
-    const requestSubject = { store: query.store ?? store, cluster: name, snapshot };
-    requireQueue(this.queues.keeping, requestSubject.store);
-    return this.#queueSignedOrder(caller, 'accept', requestSubject);
+    const orderTarget = { store: query.store ?? store, cluster: name, snapshot };
+    requireQueue(this.queues.maintenance, orderTarget.store);
+    return this.#queueSignedOrder(caller, 'accept', orderTarget);
   }
 
   async pin(
@@ -98,7 +98,7 @@ export class RetentionService {
       }))
       .sort((a, b) => (a.id < b.id ? 1 : -1));
     const forgetCount = plan.decisions.filter(({ keep }) => !keep).length;
-    const { stopped: anomaly, current } = plan;
+    const { stopped: anomaly, current: currentHistory } = plan;
     return {
       ...paginate(newestFirst, ({ id }) => id, query, { descending: true }),
       cluster: definition.name,
@@ -107,7 +107,7 @@ export class RetentionService {
       stays: plan.decisions.length - forgetCount,
       goes: forgetCount,
       ...(retentionPlan === undefined || anomaly === undefined ? {} : { stopped: { ...anomaly } }),
-      ...(current === undefined ? {} : { newest: current.upTo }),
+      ...(currentHistory === undefined ? {} : { newest: currentHistory.upTo }),
     };
   }
 
@@ -124,17 +124,17 @@ export class RetentionService {
   ): Promise<OrderView> {
     const openedStore = await this.boot.stores.open(store, 'read');
     const orderFields = {
-      folder: openedStore.ring.clusterIdOf(cluster),
+      folder: openedStore.ring.getClusterId(cluster),
       snapshot,
       requestedAt: new Date().toISOString(),
       ...(until === undefined ? {} : { until }),
     };
-    const signature = signOrder(this.boot.definitionKeys, {
+    const signature = signMaintenanceOrder(this.boot.definitionKeys, {
       ...orderFields,
       store: openedStore.store.id,
       task,
     });
-    const queue = requireQueue(this.queues.keeping, store);
+    const queue = requireQueue(this.queues.maintenance, store);
     const order = { cluster, ...orderFields, signature };
     const jobId = `${task}-${randomUUID()}`;
     await this.redisMonitor.runIfAvailable(() =>

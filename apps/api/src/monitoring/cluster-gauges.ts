@@ -8,7 +8,7 @@ import {
 import { type Metrics } from '@etcd-kloset/platform';
 import { type Assessment } from '../problems/problems.service.ts';
 
-type ReadValue = (cluster: ClusterEvidence, list: ProblemList) => number | boolean | undefined;
+type ReadValue = (cluster: ClusterEvidence, problemList: ProblemList) => number | boolean | undefined;
 
 /** Registers the gauges that come from the problem list and its evidence. @returns a function that unregisters them */
 export function registerClusterGauges(metrics: Metrics, assess: () => Promise<Assessment>): () => void {
@@ -17,9 +17,9 @@ export function registerClusterGauges(metrics: Metrics, assess: () => Promise<As
   const readAssessment = (): Promise<Assessment> =>
     (runningAssessment ??= assess().finally(() => (runningAssessment = undefined)));
   const createClusterSampler = (readValue: ReadValue) => async () => {
-    const { clusters, list } = await readAssessment();
+    const { clusters, list: problemList } = await readAssessment();
     return clusters.flatMap((cluster) => {
-      const value = readValue(cluster, list);
+      const value = readValue(cluster, problemList);
       return value === undefined
         ? []
         : [{ value: Number(value), labels: { cluster: cluster.name, store: cluster.store } }];
@@ -40,13 +40,14 @@ export function registerClusterGauges(metrics: Metrics, assess: () => Promise<As
     ),
     metrics.objectiveMet.observe(
       createClusterSampler(
-        ({ name, backups, policy: { rpoMs } }, list) => backups && rpoMs && getRpoState(list, name) === 'ok',
+        ({ name, backups, policy: { rpoMs } }, problemList) =>
+          backups && rpoMs && getRpoState(problemList, name) === 'ok',
       ),
     ),
     metrics.backupWarning.observe(createClusterSampler(({ policy }) => toSeconds(policy.warnAgeMs))),
     metrics.clusterRestorable.observe(
       createClusterSampler(
-        ({ name, backups }, list) => backups?.latest && hasNoRestoreBlockingProblem(list, name),
+        ({ name, backups }, problemList) => backups?.latest && hasNoRestoreBlockingProblem(problemList, name),
       ),
     ),
     metrics.changeLogLag.observe(

@@ -28,7 +28,7 @@ await describeWith(requireRedis(), 'a store scan', (program) => {
     const now = { name: 'main', contents, error: undefined } as unknown as StoreState;
     const queues = { backups: new Map([['main', queue]]) } as unknown as Queues;
     const isCopy = (): Promise<boolean> => Promise.resolve(false);
-    await emitFoundSnapshots({ redis, queues, isCopy }, now);
+    await emitFoundSnapshots({ redis, queues, isReplicatedSnapshot: isCopy }, now);
   };
   const reported = async (): Promise<string[]> =>
     (await redis.client.xrange(keys.events(redis.prefix), '-', '+')).map(

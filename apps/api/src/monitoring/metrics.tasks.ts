@@ -41,10 +41,12 @@ export class MetricsTasks extends BackgroundService {
         clusterAccess: this.clusterAccess,
         storeIndex: this.storeIndex,
         staging: this.staging,
-        copies: () => [...this.copies.comparisons.values()],
+        listStoreComparisons: () => [...this.copies.comparisons.values()],
         runs: this.runHistory,
       }),
-      registerClusterGauges(metrics, () => this.problems.assess(this.clusterAccess.listLastKnown())),
+      registerClusterGauges(metrics, () =>
+        this.problems.assessOpenProblems(this.clusterAccess.listLastKnown()),
+      ),
       registerRedisGauges(metrics, this.redis, this.redisMonitor),
       metrics.drillOverdue.observe(() =>
         readDrillOverdueSamples(config, listClustersWithSnapshots(), this.runHistory),

@@ -33,7 +33,7 @@ interface MetricSources {
   readonly clusterAccess: ClusterAccessService;
   readonly storeIndex: StoreIndexService;
   readonly staging: Staging;
-  readonly copies: () => readonly StoreComparison[];
+  readonly listStoreComparisons: () => readonly StoreComparison[];
   readonly runs: RunHistoryService;
 }
 
@@ -43,7 +43,7 @@ interface MetricSources {
  */
 export function registerStoreAndQueueGauges(
   { config, metrics, registry, stores }: Pick<Boot, 'config' | 'metrics' | 'registry' | 'stores'>,
-  { redis, redisMonitor, clusterAccess, storeIndex, staging, copies, runs }: MetricSources,
+  { redis, redisMonitor, clusterAccess, storeIndex, staging, listStoreComparisons, runs }: MetricSources,
 ): () => void {
   const listQueueNames = (): readonly QueueName[] => [
     REQUESTS_QUEUE,
@@ -69,7 +69,7 @@ export function registerStoreAndQueueGauges(
       const knownClusters = new Set(clusterAccess.listLastKnown().map(({ name }) => name));
       // A cluster that falls back to an older definition is not counted, because it is still backed up.
       const unreadableClusterProblems = registry
-        .problems()
+        .listProblems()
         .filter(
           ({ kind, cluster }) =>
             kind === 'unreadable' && cluster !== undefined && !knownClusters.has(cluster),
@@ -81,20 +81,20 @@ export function registerStoreAndQueueGauges(
     }),
     metrics.storeHarmfulRules.observe(() =>
       storeIndex
-        .all()
+        .listStoreStates()
         .flatMap(({ name: store, endangeredBy: rules }) =>
           rules === undefined ? [] : [{ value: rules.length, labels: { store } }],
         ),
     ),
     metrics.snapshotsEndedKeys.observe(() =>
-      storeIndex.all().flatMap(({ name: store, contents }) =>
+      storeIndex.listStoreStates().flatMap(({ name: store, contents }) =>
         Array.from(contents.values(), ({ cluster, newest }) => ({
           value: [...newest.values()].filter(({ endedKeys }) => endedKeys === true).length,
           labels: { cluster, store },
         })),
       ),
     ),
-    ...registerReplicationGauges(metrics, config, copies),
+    ...registerReplicationGauges(metrics, config, listStoreComparisons),
     ...registerMaintenanceGauges(metrics, stores.names, runs),
     metrics.queueJobs.observe(async () =>
       (await readQueueDepths()).flatMap(({ queue, waiting, active, delayed, waitingChildren, failed }) =>
@@ -121,7 +121,7 @@ export function registerStoreAndQueueGauges(
     metrics.stagingLimit.observe(() => [{ value: staging.limits.totalBytes, labels: {} }]),
   ];
   return () => {
-    for (const end of stopCallbacks) end();
+    for (const unregister of stopCallbacks) unregister();
   };
 }
 

@@ -35,8 +35,8 @@ export class StoreScanTasks extends BackgroundService {
         storeIndex: this.storeIndex,
         indexRefresh: this.indexRefresh,
         coordinator: createScanCoordinator(redis),
-        isCopy: createIsReplicaCheck(config, this.storeIndex, this.backgroundQueues),
-        onConfigured: () => registrySync.wake(),
+        isReplicatedSnapshot: createIsReplicaCheck(config, this.storeIndex, this.backgroundQueues),
+        onDefinitionsChanged: () => registrySync.wake(),
       }),
       this.eventHub.listen(({ event: { type, data } }) => {
         if (type === 'snapshots.forgotten')
@@ -55,17 +55,17 @@ export class StoreScanTasks extends BackgroundService {
  */
 function startClusterRegistrySync({ log, registry }: Pick<Boot, 'log' | 'registry'>): Rounds {
   let reportedMessages = new Set<string>();
-  let isDue = true;
+  let isRebuildDue = true;
   let readAt = 0;
   const syncLoop = startBackgroundLoop({ name: 'registry', log, everyMs: TRY_AGAIN_MS }, async () => {
-    if (!isDue && performance.now() - readAt < REBUILD_INTERVAL_MS) return;
-    isDue = false;
+    if (!isRebuildDue && performance.now() - readAt < REBUILD_INTERVAL_MS) return;
+    isRebuildDue = false;
     readAt = performance.now();
-    const problems = await registry.rebuild().catch((error: unknown) => {
-      isDue = true;
+    const problems = await registry.rebuildCache().catch((error: unknown) => {
+      isRebuildDue = true;
       throw error;
     });
-    isDue ||= problems.some(({ kind }) => kind === 'unreachable');
+    isRebuildDue ||= problems.some(({ kind }) => kind === 'unreachable');
     for (const { message, ...problem } of problems) {
       if (reportedMessages.has(message)) continue;
       const summary =
@@ -78,7 +78,7 @@ function startClusterRegistrySync({ log, registry }: Pick<Boot, 'log' | 'registr
   });
   return {
     wake() {
-      isDue = true;
+      isRebuildDue = true;
       syncLoop.wake();
     },
     stop: () => syncLoop.stop(),

@@ -65,8 +65,8 @@ await describeWith(requireRedis(), 'replicas of the API that watch a store', (pr
       coordinator,
       indexRefresh: new IndexRefreshService(redis, redisMonitor, storeIndex),
       queues: { backups: new Map([['main', started.queue]]) } as unknown as Queues,
-      isCopy: () => Promise.resolve(false),
-      onConfigured: () => undefined,
+      isReplicatedSnapshot: () => Promise.resolve(false),
+      onDefinitionsChanged: () => undefined,
     };
     return {
       storeIndex,
@@ -140,7 +140,7 @@ await describeWith(requireRedis(), 'replicas of the API that watch a store', (pr
     await putRecords(store, 'cluster-11', [{ time: new Date(Date.now() - HOUR_MS) }]);
     expect(await minute()).toEqual([false, false]);
     // Simulate the expiry of its lease.
-    await gone.coordinator.release('main');
+    await gone.coordinator.releaseLease('main');
     expect(await minute()).toEqual([true, false]);
     for (let minutes = 0; minutes <= CLUSTERS.length / 5; minutes++) await minute();
     expect(counts('cluster-11')).toEqual([2, 2]);

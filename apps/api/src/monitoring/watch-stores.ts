@@ -44,7 +44,7 @@ interface StoreWatch extends FoundSnapshotsContext {
   readonly indexRefresh: IndexRefreshService;
   readonly coordinator: ScanCoordinator;
   /** Called when the cluster definitions in a store have changed. */
-  readonly onConfigured: () => void;
+  readonly onDefinitionsChanged: () => void;
 }
 
 type WatchBoot = Pick<Boot, 'log' | 'config' | 'stores'>;
@@ -57,7 +57,7 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
   const { log, config, stores } = boot;
   const { redis, storeIndex, coordinator } = context;
   const backgroundLoops = stores.names.flatMap((name) => {
-    let failedAt = -Infinity;
+    let measurementFailedAt = -Infinity;
     const measurementLoop = startBackgroundLoop(
       { name: `sizes of store ${name}`, log, everyMs: DAY_MS },
       async (signal) => {
@@ -67,23 +67,23 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
           await measureStoreAndLogIncomplete(boot, redis, storeIndex, name, signal);
           await emitLifecycleRuleWarning(context.redis, storeIndex.get(name)!);
         } catch (error) {
-          failedAt = performance.now();
+          measurementFailedAt = performance.now();
           throw error;
         }
       },
     );
-    let previousConfigurations: string | undefined;
+    let previousDefinitionsDigest: string | undefined;
     const scanLoop = startBackgroundLoop(
       { name: `store ${name}`, log, everyMs: config.api.storeScan },
       async (signal) => {
         const holdsLease = await runScanRound(boot, context, name, signal);
         const state = storeIndex.get(name)!;
-        const hasFailedRecently = performance.now() - failedAt < HOUR_MS;
+        const hasFailedRecently = performance.now() - measurementFailedAt < HOUR_MS;
         if (holdsLease && !hasFailedRecently && isMeasurementDue(state)) measurementLoop.wake();
-        const configurations = state.measures?.configurations;
-        if (previousConfigurations !== undefined && previousConfigurations !== configurations)
-          context.onConfigured();
-        previousConfigurations = configurations;
+        const definitionsDigest = state.measures?.configurations;
+        if (previousDefinitionsDigest !== undefined && previousDefinitionsDigest !== definitionsDigest)
+          context.onDefinitionsChanged();
+        previousDefinitionsDigest = definitionsDigest;
       },
     );
     return [scanLoop, measurementLoop];
@@ -93,7 +93,7 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
       await Promise.all(backgroundLoops.map((round) => round.stop()));
       // If Redis is unavailable, the leases expire by themselves.
       await waitForAllWithTimeout(
-        stores.names.map((name) => coordinator.release(name)),
+        stores.names.map((name) => coordinator.releaseLease(name)),
         RELEASE_MS,
       );
     },
@@ -118,8 +118,8 @@ export async function runScanRound(
     storeIndex.get(name)!.scannedAt === undefined ? await storeIndex.scan(name, signal) : undefined;
   await indexRefresh.indexReportedSnapshots({ store: name });
   // The lease lasts a round and a half, so that another replica takes over in the second round.
-  const durationMs = Math.ceil(storeScan * 1.5) + MINUTE_MS;
-  if (!(await coordinator.acquire(name, durationMs))) {
+  const leaseMs = Math.ceil(storeScan * 1.5) + MINUTE_MS;
+  if (!(await coordinator.acquireOrRenewLease(name, leaseMs))) {
     const replicaReport = await coordinator.readReport(name);
     if (replicaReport !== undefined) await storeIndex.adoptReplicaScan(name, replicaReport, signal);
     return false;
@@ -132,9 +132,9 @@ export async function runScanRound(
     (await (wasUnavailable
       ? storeIndex.scan(name, signal)
       : storeIndex.scanDueClusters(name, maxFolders, signal)));
-  await coordinator.publish(storeState, durationMs);
+  await coordinator.publishReport(storeState, leaseMs);
   // Release the lease after an error, because another replica may be able to reach the store.
-  if (storeState.error !== undefined) await coordinator.release(name);
+  if (storeState.error !== undefined) await coordinator.releaseLease(name);
   await emitReachabilityOnChange(redis, storeState);
   await emitFoundSnapshots(context, storeState);
   return true;
@@ -149,7 +149,7 @@ async function measureStoreAndLogIncomplete(
   signal: AbortSignal,
 ): Promise<void> {
   for (;;) {
-    const incompleteSnapshots = await storeIndex.measure(name, signal);
+    const incompleteSnapshots = await storeIndex.measureAndCheckStore(name, signal);
     if (incompleteSnapshots.length === 0) {
       const { asOf, ...sizes } = sumMeasuredStoreSizes(storeIndex.get(name)!)!;
       await recordDailySizes(redis, name, { day: asOf.slice(0, 10), ...sizes });
@@ -171,17 +171,17 @@ async function measureStoreAndLogIncomplete(
 function isMeasurementDue({ measures, contents, error, scannedAt }: StoreState): boolean {
   if (error !== undefined || scannedAt === undefined) return false;
   if (measures === undefined) return true;
-  const objects = [...measures.folders.values()].reduce((sum, folder) => sum + folder.objects, 0);
-  const measurementIntervalMs = Math.min(DAY_MS, HOUR_MS * Math.max(1, objects / HOURLY_OBJECTS));
+  const objectCount = [...measures.folders.values()].reduce((sum, folder) => sum + folder.objects, 0);
+  const measurementIntervalMs = Math.min(DAY_MS, HOUR_MS * Math.max(1, objectCount / HOURLY_OBJECTS));
   if (Date.now() - measures.at.getTime() > measurementIntervalMs) return true;
-  return objects <= CHEAP_OBJECTS && countSnapshots(measures.contents) !== countSnapshots(contents);
+  return objectCount <= CHEAP_OBJECTS && countSnapshots(measures.contents) !== countSnapshots(contents);
 }
 
 interface FoundSnapshotsContext {
   readonly redis: RedisHandle;
   readonly queues: Queues;
   /** Whether the snapshot was replicated from another store. */
-  readonly isCopy: (store: string, folder: string, snapshot: string) => Promise<boolean>;
+  readonly isReplicatedSnapshot: (store: string, folder: string, snapshot: string) => Promise<boolean>;
 }
 
 /**
@@ -195,7 +195,7 @@ const LATE_MS = 24 * 60 * 60_000;
  * remembers the last day's ids of each cluster. The very first scan only records them.
  */
 export async function emitFoundSnapshots(
-  { redis, queues, isCopy }: FoundSnapshotsContext,
+  { redis, queues, isReplicatedSnapshot }: FoundSnapshotsContext,
   storeState: StoreState,
 ): Promise<void> {
   const queue = queues.backups.get(storeState.name);
@@ -215,7 +215,9 @@ export async function emitFoundSnapshots(
     if (!isFirstScan && (await isUnfinished(await findCurrentBackup(redis, queue, storeState.name, cluster))))
       continue;
     if (!isFirstScan) {
-      const copyFlags = await Promise.all(newSnapshots.map(({ id }) => isCopy(storeState.name, folder, id)));
+      const copyFlags = await Promise.all(
+        newSnapshots.map(({ id }) => isReplicatedSnapshot(storeState.name, folder, id)),
+      );
       await emitExternalSnapshots(
         redis,
         queue,
@@ -261,7 +263,7 @@ async function emitExternalSnapshots(
   newSnapshots: readonly SnapshotView[],
 ): Promise<void> {
   if (newSnapshots.length === 0) return;
-  const ownSnapshots = await listWorkerSnapshotIdsSince(
+  const workerSnapshotIds = await listWorkerSnapshotIdsSince(
     redis,
     store,
     queue,
@@ -269,7 +271,7 @@ async function emitExternalSnapshots(
   );
   for (const { id, cluster, proof, time, endedKeys } of newSnapshots) {
     const eventData = { cluster, store, snapshot: id, proof, time, ...(endedKeys && { endedKeys }) };
-    if (!ownSnapshots.has(id)) await emitOnce(redis, 'snapshot.found', eventData);
+    if (!workerSnapshotIds.has(id)) await emitOnce(redis, 'snapshot.found', eventData);
   }
 }
 

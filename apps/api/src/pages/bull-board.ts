@@ -26,13 +26,13 @@ export function createBullBoardRouter(
   const serverAdapter = new ExpressAdapter();
   serverAdapter.setBasePath(BASE);
   const dashboard = createBullBoard({
-    queues: listQueues(queues),
+    queues: createQueueAdapters(queues),
     serverAdapter,
     options: { uiConfig: { boardTitle: 'etcd-kloset' } },
   });
   serverAdapter.setErrorHandler(createBoardErrorHandler(log));
-  const board = serverAdapter.getRouter() as Express;
-  board.disable('x-powered-by');
+  const boardRouter = serverAdapter.getRouter() as Express;
+  boardRouter.disable('x-powered-by');
   const router = express.Router({ caseSensitive: true });
   router.use(
     BASE,
@@ -40,21 +40,21 @@ export function createBullBoardRouter(
     createSecurityHeadersMiddleware(PAGE_CSP_DIRECTIVES),
     (_request, _response, next) => {
       // A reload of the configuration may have added or removed webhooks.
-      dashboard.replaceQueues(listQueues(queues));
+      dashboard.replaceQueues(createQueueAdapters(queues));
       redisMonitor.runIfAvailable(() => Promise.resolve()).then(() => next(), next);
     },
   );
-  router.use(BASE, board);
+  router.use(BASE, boardRouter);
   return router;
 }
 
-function listQueues(queues: Queues): BullMQAdapter[] {
+function createQueueAdapters(queues: Queues): BullMQAdapter[] {
   return [
     new BullMQAdapter(queues.requests),
     ...queues.webhooks.configured.map((queue) => new BullMQAdapter(queue)),
     ...[
       queues.thaws,
-      ...[queues.backups, queues.copies, queues.keeping, queues.drills].flatMap((queuesByStore) => [
+      ...[queues.backups, queues.copies, queues.maintenance, queues.drills].flatMap((queuesByStore) => [
         ...queuesByStore.values(),
       ]),
       ...queues.chunks,

@@ -21,12 +21,12 @@ export class ServiceInfoController {
 
   @Operation(routes.readLive)
   async checkLiveness(): Promise<Answer<object>> {
-    return toHealthResponse(await this.boot.health.live());
+    return toHealthResponse(await this.boot.health.checkLiveness());
   }
 
   @Operation(routes.readReady)
   async checkReadiness(): Promise<Answer<object>> {
-    return toHealthResponse(await this.boot.health.ready());
+    return toHealthResponse(await this.boot.health.checkReadiness());
   }
 
   @Operation(routes.readMetrics)

@@ -7,7 +7,7 @@ import {
   type ProblemCode,
   type ProblemList,
   findDataLossBySnapshotId,
-  searchHostFiles,
+  searchSnapshotsForHostFiles,
 } from '@etcd-kloset/catalog';
 import { type LastRuns, type RedisHandle, toRedisError } from '@etcd-kloset/jobs/internal';
 import {
@@ -70,7 +70,7 @@ export class ClusterEvidenceService {
   });
   /** Schedule warnings are cached, because finding the longest interval of a schedule is slow (several milliseconds). */
   readonly #scheduleWarnings = new LRUCache<string, { warning: string | undefined }>({ max: 10_000 });
-  readonly #hostFiles = new SnapshotSearches(searchHostFiles);
+  readonly #hostFiles = new SnapshotSearches(searchSnapshotsForHostFiles);
   readonly #dataLosses = new SnapshotSearches(findDataLossBySnapshotId);
 
   async read(
@@ -79,46 +79,47 @@ export class ClusterEvidenceService {
     now: Date,
   ): Promise<ClusterEvidence> {
     const { name, store, followSeconds } = cluster;
-    const [runs, record] = await Promise.all([
+    const [runs, registrationRecord] = await Promise.all([
       this.runHistory.readCached(store),
       this.#readRegistrationRecord(name, now),
     ]);
-    const state = this.storeIndex.get(store);
+    const storeState = this.storeIndex.get(store);
     const {
       newest: newestSnapshot,
       restorable: restorableSnapshot,
       snapshots,
-      incomplete = [],
-      revoked = [],
+      incomplete: incompleteSnapshotIds = [],
+      revoked: revokedKeySnapshotIds = [],
       findings,
       silentFollower,
-    } = findNewestClusterSnapshots(state, name);
-    const indexedCluster = state && findIndexedCluster(state.contents, name);
+    } = findNewestClusterSnapshots(storeState, name);
+    const indexedCluster = storeState && findIndexedCluster(storeState.contents, name);
     const rpoSeconds = getEffectiveRpoSeconds(cluster);
-    const failure = runs?.failedBackups.get(name);
+    const backupFailure = runs?.failedBackups.get(name);
     const maintenance = toMaintenanceEvidence(runs, name);
     const { drill } = maintenance;
-    const deletion = runs?.massDeletions.get(name);
-    const deletions = deletion === undefined ? [] : [...(deletion.earlier ?? []), deletion];
-    const tokens = [
-      ...deletions.map(buildMassDeletionAckToken),
+    const lastMassDeletion = runs?.massDeletions.get(name);
+    const massDeletions =
+      lastMassDeletion === undefined ? [] : [...(lastMassDeletion.earlier ?? []), lastMassDeletion];
+    const acknowledgementTokens = [
+      ...massDeletions.map(buildMassDeletionAckToken),
       ...(silentFollower ? [buildStoppedFollowerAckToken(silentFollower)] : []),
     ];
-    const acknowledgements = await this.#readAcknowledgedTokens(cluster, tokens, previous);
+    const acknowledgements = await this.#readAcknowledgedTokens(cluster, acknowledgementTokens, previous);
     const latestEvidence = newestSnapshot && getSnapshotEvidence(newestSnapshot);
     const [key, openCluster] = [`${store} ${name}`, () => this.#openClusterInStore(cluster)];
-    const [hostFiles, loss] = await Promise.all([
+    const [hostFilesResult, dataLossResult] = await Promise.all([
       latestEvidence?.needsHostFiles === true
-        ? this.#hostFiles.read(key, latestEvidence.id, openCluster)
+        ? this.#hostFiles.getCachedOrSearch(key, latestEvidence.id, openCluster)
         : { problem: undefined },
       latestEvidence?.insteadOf === undefined
         ? { dataLoss: undefined }
-        : this.#dataLosses.read(key, latestEvidence.id, openCluster),
+        : this.#dataLosses.getCachedOrSearch(key, latestEvidence.id, openCluster),
     ]);
     const isFollowerUnknown =
       runs === undefined ||
       (followSeconds === undefined &&
-        (state?.measures === undefined || acknowledgements === undefined) &&
+        (storeState?.measures === undefined || acknowledgements === undefined) &&
         previous?.problems.some(
           ({ acknowledgement, code, clusters }) =>
             acknowledgement !== undefined && code === 'change-log.lagging' && clusters[0] === name,
@@ -140,9 +141,9 @@ export class ClusterEvidenceService {
           computeRpoDeadlines(cluster, rpoSeconds, takenAt, indexedCluster).atRiskFrom - takenAt,
         warnDrillAgeMs:
           newestSnapshot &&
-          this.#findDrillAgeLimit(store, runs, drill === undefined ? record : undefined, now),
-        registeredAt: record?.registeredAt ?? now.toISOString(),
-        inheritedSnapshot: [record?.inheritedSnapshot, otherTargetSnapshot?.id]
+          this.#findDrillAgeLimit(store, runs, drill === undefined ? registrationRecord : undefined, now),
+        registeredAt: registrationRecord?.registeredAt ?? now.toISOString(),
+        inheritedSnapshot: [registrationRecord?.inheritedSnapshot, otherTargetSnapshot?.id]
           .filter((id) => id !== undefined)
           .sort()
           .at(-1),
@@ -150,18 +151,18 @@ export class ClusterEvidenceService {
         scheduleWarning: this.#findScheduleWarning(cluster),
       },
       backups:
-        snapshots === undefined || loss === undefined
+        snapshots === undefined || dataLossResult === undefined
           ? undefined
           : {
               latest: latestEvidence,
               restorable: restorableSnapshot && getSnapshotEvidence(restorableSnapshot),
-              incomplete,
-              revoked,
-              dataLoss: loss.dataLoss,
+              incomplete: incompleteSnapshotIds,
+              revoked: revokedKeySnapshotIds,
+              dataLoss: dataLossResult.dataLoss,
             },
       lastFailure:
-        failure !== undefined && failure.at >= (newestSnapshot?.time ?? '')
-          ? { ...failure.error, at: failure.at }
+        backupFailure !== undefined && backupFailure.at >= (newestSnapshot?.time ?? '')
+          ? { ...backupFailure.error, at: backupFailure.at }
           : undefined,
       changeLog: findings?.changeLog,
       follower:
@@ -170,18 +171,18 @@ export class ClusterEvidenceService {
           : runs && {
               storedUntil: runs.followed.get(name)?.until,
               maxLagMs: computeLagThresholdSeconds(followSeconds) * 1000,
-              enabledAt: record?.continuousSince,
+              enabledAt: registrationRecord?.continuousSince,
             },
-      massDeletions: acknowledgements && deletions,
+      massDeletions: acknowledgements && massDeletions,
       acknowledged: acknowledgements,
       ...maintenance,
       certificateExpiresAt: cluster.storedSecrets?.credentials?.certificateExpiresAt,
-      hostFilesProblem: hostFiles?.problem,
+      hostFilesProblem: hostFilesResult?.problem,
       undecided: [
-        ...(hostFiles === undefined ? (['host-files.missing'] as const) : []),
+        ...(hostFilesResult === undefined ? (['host-files.missing'] as const) : []),
         // Redis keeps only the most recent mass deletions, so the absence of one does not resolve its problem.
         'etcd.mass-deletion',
-        ...(state?.measures === undefined ? MEASUREMENT_PROBLEM_CODES : []),
+        ...(storeState?.measures === undefined ? MEASUREMENT_PROBLEM_CODES : []),
         ...(runs === undefined ? (['drill.overdue'] as const) : []),
         ...(isFollowerUnknown ? (['change-log.lagging'] as const) : []),
         ...(drill === undefined ? (['drill.failed'] as const) : []),

@@ -22,13 +22,16 @@ export async function readClusterRecord(
   now: Date,
 ): Promise<ClusterRecord> {
   const batch = client.pipeline();
-  for (const hash of [FIRST_SEEN, CONTINUOUS_SINCE, INHERITED]) batch.hget(keys.schedule(prefix, hash), name);
-  const [firstSeen, continuousSince, inherited] = (await unwrapReplies(batch.exec())) as (string | null)[];
-  const toTime = (ms: string | null | undefined): string => new Date(Number(ms ?? now)).toISOString();
+  for (const hashName of [FIRST_SEEN, CONTINUOUS_SINCE, INHERITED])
+    batch.hget(keys.schedule(prefix, hashName), name);
+  const [firstSeen, continuousSince, inheritedSnapshotId] = (await unwrapReplies(batch.exec())) as (
+    string | null
+  )[];
+  const toIsoTimeOrNow = (ms: string | null | undefined): string => new Date(Number(ms ?? now)).toISOString();
   return {
-    registeredAt: toTime(firstSeen),
-    continuousSince: toTime(continuousSince),
-    inheritedSnapshot: inherited ?? undefined,
+    registeredAt: toIsoTimeOrNow(firstSeen),
+    continuousSince: toIsoTimeOrNow(continuousSince),
+    inheritedSnapshot: inheritedSnapshotId ?? undefined,
   };
 }
 
@@ -39,8 +42,8 @@ export async function recordRegistration(
   inheritedSnapshot: string | undefined,
 ): Promise<void> {
   const batch = client.pipeline().hset(keys.schedule(prefix, FIRST_SEEN), name, Date.now());
-  for (const hash of [CONTINUOUS_SINCE, INHERITED, 'objectives'])
-    batch.hdel(keys.schedule(prefix, hash), name);
+  for (const hashName of [CONTINUOUS_SINCE, INHERITED, 'objectives'])
+    batch.hdel(keys.schedule(prefix, hashName), name);
   if (inheritedSnapshot !== undefined) batch.hset(keys.schedule(prefix, INHERITED), name, inheritedSnapshot);
   await unwrapReplies(batch.exec());
 }

@@ -46,7 +46,7 @@ export class DeliveryLog {
     );
   }
 
-  async status(webhook: string): Promise<DeliveryStatus> {
+  async readStatus(webhook: string): Promise<DeliveryStatus> {
     const { lastSuccessAt, failedAt, reason } = await orRedisError(
       this.#redis.client.hgetall(this.#buildKey(webhook)),
     );

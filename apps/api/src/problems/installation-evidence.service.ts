@@ -58,17 +58,17 @@ export class InstallationEvidenceService {
   readonly #startedAt = Date.now();
 
   /** The stores whose clusters may not all be known. Call it before listing the clusters. */
-  listUnreadStores(): string[] {
+  listStoresWithUnreadClusters(): string[] {
     const { config, registry, stores } = this.boot;
     const targets = listReplications(config).map(({ to }) => to);
-    return stores.names.filter((name) => !targets.includes(name) && !registry.isRead(name));
+    return stores.names.filter((name) => !targets.includes(name) && !registry.hasLoadedDefinitions(name));
   }
 
   /**
    * @param registered the store of each registered cluster, if they are known
    * @param maxWaitMs how long a backup may wait for a worker
    */
-  async readStore(
+  async gatherStoreEvidence(
     name: string,
     registered: ReadonlyMap<string, string> | undefined,
     maxWaitMs: number,
@@ -76,7 +76,7 @@ export class InstallationEvidenceService {
   ): Promise<StoreEvidence> {
     const { stores, registry } = this.boot;
     const [probe, redisEvidence, runs] = await Promise.all([
-      stores.health(name),
+      stores.checkHealth(name),
       this.#tryReadFromRedis(() => this.#readStoreQueueEvidence(name, maxWaitMs)),
       this.runHistory.readCached(name),
     ]);
@@ -99,7 +99,7 @@ export class InstallationEvidenceService {
       }),
       // A cluster that falls back to an older definition is not reported as left out, because it is still backed up.
       leftOut: registry
-        .problems()
+        .listProblems()
         .flatMap(({ kind, store, cluster, message }) =>
           kind === 'unreadable' &&
           store === name &&
@@ -136,13 +136,13 @@ export class InstallationEvidenceService {
     };
   }
 
-  async readServices(maxWaitMs: number, now: Date): Promise<ServiceEvidence> {
+  async gatherServiceEvidence(maxWaitMs: number, now: Date): Promise<ServiceEvidence> {
     const { redis, boot } = this;
-    const deliveries = new DeliveryLog(redis);
+    const deliveryLog = new DeliveryLog(redis);
     const redisEvidence = await this.#tryReadFromRedis(async (): Promise<ServiceEvidence> => {
-      const { items, hasReporter } = await readReports(redis, now);
+      const { items: reportedProblems, hasReporter } = await readReports(redis, now);
       const statuses = await Promise.all(
-        boot.config.webhooks.map(async ({ name }) => ({ name, ...(await deliveries.status(name)) })),
+        boot.config.webhooks.map(async ({ name }) => ({ name, ...(await deliveryLog.readStatus(name)) })),
       );
       const hasWebhookWithoutStatus = statuses.some(
         ({ lastSuccessAt, error }) => (lastSuccessAt ?? error) === undefined,
@@ -155,7 +155,7 @@ export class InstallationEvidenceService {
         failingChannels: statuses.flatMap(({ name, error }) =>
           error === undefined ? [] : [{ name, error }],
         ),
-        reported: items,
+        reported: reportedProblems,
         undecided: [
           ...(hasReporter ? [] : REPORTED_CODES),
           ...(mayHaveLostDeliveryLog ? (['channel.failing'] as const) : []),
@@ -171,7 +171,7 @@ export class InstallationEvidenceService {
     const backupQueues = [backupsQueue(store), putsQueue({ store, kind })];
     const otherQueues = [maintenanceQueue(store), drillsQueue(store), copiesQueue({ store, kind })];
     const failures = await findRetriedFailures(redis, backupQueues);
-    const drill = await findUnrunDrill(redis, drillsQueue(store), new Date(Date.now() - DRILL_RETRY_MS));
+    const unrunDrill = await findUnrunDrill(redis, drillsQueue(store), new Date(Date.now() - DRILL_RETRY_MS));
     const unservedQueues = await findUnservedQueues(redis, otherQueues, MAINTENANCE_WAIT_MS);
     // Shortly after startup, long-waiting jobs are not reported, because the workers may have only just started too.
     const awaitsWorkers = unservedQueues.length > 0 && Date.now() - this.#startedAt < MAINTENANCE_WAIT_MS;
@@ -181,7 +181,7 @@ export class InstallationEvidenceService {
       rejectedWrite: failures.find(({ code }) => REJECTED_WRITES.includes(code)),
       unservedQueues: await findUnservedQueues(redis, backupQueues, maxWaitMs),
       failedTasks: [
-        ...(drill === undefined ? [] : [{ task: 'drill', ...drill }]),
+        ...(unrunDrill === undefined ? [] : [{ task: 'drill', ...unrunDrill }]),
         ...(awaitsWorkers ? [] : unservedQueues).map((queue) => ({
           task: `work in the queue ${queue}`,
           message: 'No worker takes its jobs.',

@@ -18,20 +18,23 @@ export async function tryImportLegacyAlerts(
   state: SharedState,
   round: Round,
 ): Promise<boolean> {
-  const { list, channels } = round;
+  const { list: problemList, channels } = round;
   for (const channel of channels) {
     const key = keys.webhookState(prefix, channel.name, 'problems');
     const alerts = await orRedisError(client.hkeys(key));
     if (alerts.length === 0) continue;
     const isIncomplete =
-      list.hasUnknownClusters === true || list.unconfirmed.some(({ status }) => status === 'unknown');
+      problemList.hasUnknownClusters === true ||
+      problemList.unconfirmed.some(({ status }) => status === 'unknown');
     if (
-      list.pending.length > 0 ||
-      (isIncomplete && !list.problems.some(({ code }) => code === 'store.unavailable'))
+      problemList.pending.length > 0 ||
+      (isIncomplete && !problemList.problems.some(({ code }) => code === 'store.unavailable'))
     )
       return false;
-    const { revision = 0, channels: states = {} } = state.current ?? {};
-    const notifiedIncidents = Object.hasOwn(states, channel.name) ? [...states[channel.name]!.told] : [];
+    const { revision = 0, channels: channelStates = {} } = state.current ?? {};
+    const notifiedIncidents = Object.hasOwn(channelStates, channel.name)
+      ? [...channelStates[channel.name]!.told]
+      : [];
     const unnotifiedIncidents = new Set(
       listCurrentIncidents(round, channel).filter(
         ({ data }) => !notifiedIncidents.some((each) => each.data.problem === data.problem),
@@ -41,14 +44,15 @@ export async function tryImportLegacyAlerts(
       const incident = [...unnotifiedIncidents].find((each) => isSameProblem(alert, each));
       if (incident !== undefined) unnotifiedIncidents.delete(incident);
       const data =
-        incident?.data ?? (NEVER_RESOLVED.test(alert) ? undefined : toPlaceholderIncident(alert, list.time));
+        incident?.data ??
+        (NEVER_RESOLVED.test(alert) ? undefined : toPlaceholderIncident(alert, problemList.time));
       if (data !== undefined)
         notifiedIncidents.push({ data, dedupKey: buildDedupKey(channel.source, alert) });
     }
     await state.save({
-      list,
+      list: problemList,
       revision: revision + 1,
-      channels: { ...states, [channel.name]: { told: notifiedIncidents } },
+      channels: { ...channelStates, [channel.name]: { told: notifiedIncidents } },
     });
     await orRedisError(client.del(key));
   }

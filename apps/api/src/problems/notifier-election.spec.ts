@@ -34,7 +34,7 @@ describe('two replicas', () => {
 
   /** Runs the elections of the replicas in this order. @returns whether each would notify */
   async function elect(...replicas: Replica[]): Promise<boolean[]> {
-    for (const { election } of replicas) await election.elect();
+    for (const { election } of replicas) await election.probeRedisAndElect();
     return replicas.map(({ election }) => election.isLeader);
   }
 
@@ -64,12 +64,12 @@ describe('two replicas', () => {
   it('notice once that Redis was emptied, although that happened between an election and a save', async () => {
     isRedisFull = false;
     await first.state.save(NOTIFIED_STATE);
-    expect(await first.election.elect()).toEqual({ wasRedisEmptied: false });
+    expect(await first.election.probeRedisAndElect()).toEqual({ wasRedisEmptied: false });
     values.clear();
     await first.state.save(NOTIFIED_STATE);
-    expect(await first.election.elect()).toEqual({ wasRedisEmptied: true });
+    expect(await first.election.probeRedisAndElect()).toEqual({ wasRedisEmptied: true });
     await first.state.save(NOTIFIED_STATE);
-    expect(await first.election.elect()).toEqual({ wasRedisEmptied: false });
+    expect(await first.election.probeRedisAndElect()).toEqual({ wasRedisEmptied: false });
   });
 
   it('leave an outage of Redis to the leader, although it has not notified yet', async () => {

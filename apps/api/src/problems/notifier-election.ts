@@ -55,7 +55,7 @@ export class NotifierElection {
   }
 
   /** Probes Redis, decides whether this replica notifies in the next round, and brings the state up to date. */
-  async elect(): Promise<RedisEvidence> {
+  async probeRedisAndElect(): Promise<RedisEvidence> {
     try {
       return await this.#electInRedis();
     } catch (error) {

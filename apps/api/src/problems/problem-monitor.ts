@@ -18,7 +18,10 @@ import { SharedState } from './shared-state.ts';
 
 export interface MonitorSource {
   /** Gathers the evidence, and derives the next list. */
-  derive(redis: RedisEvidence, previous: ProblemList | undefined): Promise<Pick<Round, 'list' | 'labels'>>;
+  deriveProblemList(
+    redis: RedisEvidence,
+    previous: ProblemList | undefined,
+  ): Promise<Pick<Round, 'list' | 'labels'>>;
   /** Runs on the notifying replica after each round in which Redis works. */
   afterRound?(list: ProblemList): Promise<void>;
 }
@@ -34,7 +37,7 @@ export class ProblemMonitor {
   readonly #election: NotifierElection;
 
   /** A process has one monitor, which begins to run before the application if Redis is unavailable. */
-  static of(boot: Boot): ProblemMonitor {
+  static getOrCreate(boot: Boot): ProblemMonitor {
     if (!monitors.has(boot)) monitors.set(boot, new ProblemMonitor(boot));
     return monitors.get(boot)!;
   }
@@ -52,16 +55,16 @@ export class ProblemMonitor {
     });
   }
 
-  run(source: MonitorSource): Rounds {
+  startLoop(source: MonitorSource): Rounds {
     const { log, config } = this.#boot;
     const everyMs = Math.min(config.api.storeScan, MAX_ROUND_INTERVAL_MS);
-    const rounds = startBackgroundLoop({ name: 'problems', log, everyMs }, (signal) =>
+    const monitorLoop = startBackgroundLoop({ name: 'problems', log, everyMs }, (signal) =>
       this.#runRound(source, signal),
     );
     return {
-      wake: () => rounds.wake(),
+      wake: () => monitorLoop.wake(),
       stop: async () => {
-        await rounds.stop();
+        await monitorLoop.stop();
         await this.#election.resign();
       },
     };
@@ -69,24 +72,27 @@ export class ProblemMonitor {
 
   async #runRound(source: MonitorSource, signal: AbortSignal): Promise<void> {
     const { config, stores, fastRedis } = this.#boot;
-    const redisEvidence = await unlessAborted(this.#election.elect(), signal);
-    const derivedRound = await unlessAborted(source.derive(redisEvidence, this.state.current?.list), signal);
-    const addresses = await getRecoveryStoreAddresses(stores, derivedRound.list.problems);
+    const redisEvidence = await unlessAborted(this.#election.probeRedisAndElect(), signal);
+    const derivedRound = await unlessAborted(
+      source.deriveProblemList(redisEvidence, this.state.current?.list),
+      signal,
+    );
+    const storeAddresses = await getRecoveryStoreAddresses(stores, derivedRound.list.problems);
     const round: Round = {
       labels: derivedRound.labels,
-      list: createSecretPathRedactor(config).hide(derivedRound.list),
+      list: createSecretPathRedactor(config).redact(derivedRound.list),
       channels: listChannelSettings(config),
-      findStoreAddress: (store) => addresses.get(store),
+      findStoreAddress: (store) => storeAddresses.get(store),
     };
     const isRedisUsable = redisEvidence.redisError === undefined;
     if (
       !this.#election.isLeader ||
       (isRedisUsable && !(await tryImportLegacyAlerts(fastRedis, this.state, round)))
     ) {
-      this.state.keepList(derivedRound.list);
+      this.state.setProblemListInMemory(derivedRound.list);
       return;
     }
-    await this.#notifier.notify(round, signal);
+    await this.#notifier.runDeliveryRound(round, signal);
     if (isRedisUsable) await source.afterRound?.(derivedRound.list);
   }
 }
@@ -95,9 +101,9 @@ export class ProblemMonitor {
  * Reports that Redis is unavailable while the API waits for it at startup. The clusters are not known yet, so every
  * channel is notified.
  */
-export function reportWaitForRedis(boot: Boot): Background {
-  return ProblemMonitor.of(boot).run({
-    derive(redis, previous) {
+export function startRedisOutageMonitor(boot: Boot): Background {
+  return ProblemMonitor.getOrCreate(boot).startLoop({
+    deriveProblemList(redis, previous) {
       const stores = boot.stores.names.map((name) => ({
         name,
         hasUnknownClusters: true,

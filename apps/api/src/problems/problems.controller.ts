@@ -39,25 +39,25 @@ export class ProblemsController {
     const clusters =
       query.cluster === undefined
         ? await this.clusterAccess.listVisible(caller)
-        : [await this.clusterAccess.requireCached(caller, query.cluster)];
+        : [await this.clusterAccess.requireClusterOrLastKnown(caller, query.cluster)];
     await this.indexRefresh.indexReportedSnapshots({ cluster: query.cluster });
-    const { list } = await this.problems.assess(clusters);
+    const { list: problemList } = await this.problems.assessOpenProblems(clusters);
     const names = new Set(clusters.map(({ name }) => name));
-    const isLimited = caller.clusters !== undefined || query.cluster !== undefined;
-    const problems = isLimited
-      ? filterProblemsByCluster(list, (name) => names.has(name), false)
-      : list.problems;
+    const isFilteredByCluster = caller.clusters !== undefined || query.cluster !== undefined;
+    const problems = isFilteredByCluster
+      ? filterProblemsByCluster(problemList, (name) => names.has(name), false)
+      : problemList.problems;
     // Within a severity, root causes sort first, so that an outage is not on a later page than its hundreds of consequences.
     const sortKey = ({ severity, causedBy, id }: Problem): string =>
       `${SEVERITIES.indexOf(severity)} ${Number(causedBy !== undefined)} ${id}`.slice(0, 600);
     const page = paginate(problems.toSorted(compareByKey(sortKey)), sortKey, query);
-    const addresses = await getRecoveryStoreAddresses(
+    const storeAddresses = await getRecoveryStoreAddresses(
       this.boot.stores,
       hasRole(caller, 'operator') ? page.items : [],
     );
     return okResponse({
       ...page,
-      items: page.items.map((problem) => describeProblem(problem, addresses.get(problem.store ?? ''))),
+      items: page.items.map((problem) => describeProblem(problem, storeAddresses.get(problem.store ?? ''))),
     });
   }
 
@@ -66,19 +66,19 @@ export class ProblemsController {
     @Input() { params, body }: InputOf<typeof routes.acknowledgeProblem>,
     @Caller() caller: Principal,
   ): Promise<Answer<undefined>> {
-    const cluster = await this.clusterAccess.requireCached(caller, params.cluster);
-    const { list } = await this.problems.assess([cluster]);
-    const tokens = list.problems.flatMap(({ id, clusters, acknowledgement }) =>
+    const cluster = await this.clusterAccess.requireClusterOrLastKnown(caller, params.cluster);
+    const { list: problemList } = await this.problems.assessOpenProblems([cluster]);
+    const acknowledgementTokens = problemList.problems.flatMap(({ id, clusters, acknowledgement }) =>
       acknowledgement !== undefined && clusters[0] === cluster.name && id === (body?.problem ?? id)
         ? acknowledgement
         : [],
     );
-    if (tokens.length === 0)
+    if (acknowledgementTokens.length === 0)
       throw new ApiError('problem.not-found', 'The cluster has no such problem that can be acknowledged.', {
         advice:
           'GET /v1/problems lists the open problems. Only those with the action `acknowledge` can be acknowledged.',
       });
-    await this.clusterEvidence.acknowledge(cluster, tokens);
+    await this.clusterEvidence.acknowledge(cluster, acknowledgementTokens);
     this.problems.wake();
     return noContentResponse();
   }

@@ -50,7 +50,7 @@ export class ProblemsService extends BackgroundService {
   #wake: (() => void) | undefined;
 
   /** The open problems of some clusters, from their current evidence. Those of their stores and of the services are included. */
-  async assess(clusters: readonly RegisteredCluster[], now = new Date()): Promise<Assessment> {
+  async assessOpenProblems(clusters: readonly RegisteredCluster[], now = new Date()): Promise<Assessment> {
     const { stores, services } = this.#installation ?? {
       stores: this.boot.stores.names.map((name) => ({ name, undecided: PROBLEM_CODES })),
       services: { undecided: PROBLEM_CODES },
@@ -62,7 +62,7 @@ export class ProblemsService extends BackgroundService {
     return this.#assessClusters(
       clusters,
       installation,
-      ProblemMonitor.of(this.boot).state.current?.list,
+      ProblemMonitor.getOrCreate(this.boot).state.current?.list,
       now,
     );
   }
@@ -73,8 +73,8 @@ export class ProblemsService extends BackgroundService {
   }
 
   protected start(): BackgroundTask[] {
-    const monitorLoop = ProblemMonitor.of(this.boot).run({
-      derive: (redis, previous) => this.#probeAndAssessAllClusters(redis, previous),
+    const monitorLoop = ProblemMonitor.getOrCreate(this.boot).startLoop({
+      deriveProblemList: (redis, previous) => this.#probeAndAssessAllClusters(redis, previous),
       afterRound: async (list) => {
         await emitProblemEvents(this.redis, list, this.#lastClusters);
         await this.#repeatBackupsLostToOutage(list);
@@ -86,10 +86,10 @@ export class ProblemsService extends BackgroundService {
 
   async #probeAndAssessAllClusters(redisEvidence: RedisEvidence, previous: ProblemList | undefined) {
     const { config, stores } = this.boot;
-    const unreadStores = this.installationEvidence.listUnreadStores();
+    const unreadStores = this.installationEvidence.listStoresWithUnreadClusters();
     const clusters = await this.clusterAccess.listAll().catch(ignoreRedisError);
     const registeredClusters = clusters ?? [];
-    const listStoresByCluster = (store: string) =>
+    const mapClustersToStoresIfKnown = (store: string) =>
       unreadStores.includes(store)
         ? undefined
         : clusters && new Map(clusters.map((each) => [each.name, each.store]));
@@ -97,10 +97,15 @@ export class ProblemsService extends BackgroundService {
     if (redisEvidence.redisError === undefined)
       await recordClusterFirstSeenTimes(this.redis, registeredClusters, new Date()).catch(ignoreRedisError);
     const [services, , ...probeResults] = await Promise.all([
-      this.installationEvidence.readServices(maxWaitMs, new Date()),
+      this.installationEvidence.gatherServiceEvidence(maxWaitMs, new Date()),
       this.indexRefresh.indexReportedSnapshots({}),
       ...stores.names.map((name) =>
-        this.installationEvidence.readStore(name, listStoresByCluster(name), maxWaitMs, new Date()),
+        this.installationEvidence.gatherStoreEvidence(
+          name,
+          mapClustersToStoresIfKnown(name),
+          maxWaitMs,
+          new Date(),
+        ),
       ),
     ]);
     const storeEvidence = probeResults.map((store) => ({

@@ -58,7 +58,7 @@ export class SharedState implements NotifierStateStore {
   }
 
   /** Keeps the list in memory only. A replica that does not notify needs it to derive its next list. */
-  keepList(list: ProblemList): void {
+  setProblemListInMemory(list: ProblemList): void {
     this.#state = { revision: 0, channels: {}, ...this.#state, list };
   }
 
@@ -128,7 +128,7 @@ export async function openNotifierStateFolder({
   const { store, ring } = await stores.open(name, 'read');
   // The folder's name derives from the event source, because several installations can share a store. The name cannot
   // collide with a cluster's, because it contains a control character.
-  return clusterById(store, ring, ring.clusterOnly?.id ?? ring.clusterIdOf(`\n${config.events.source}`));
+  return clusterById(store, ring, ring.clusterOnly?.id ?? ring.getClusterId(`\n${config.events.source}`));
 }
 
 function isNotifierState(value: unknown): value is NotifierState {

@@ -22,7 +22,11 @@ export class SnapshotSearches<Result extends { readonly latest: string }> {
    * @param key identifies the cluster and its store
    * @returns undefined while the answer is not known
    */
-  async read(key: string, latest: string, openCluster: () => Promise<Cluster>): Promise<Result | undefined> {
+  async getCachedOrSearch(
+    key: string,
+    latest: string,
+    openCluster: () => Promise<Cluster>,
+  ): Promise<Result | undefined> {
     if (this.#results.get(key)?.latest !== latest && !this.#runningSearches.has(key))
       await withTimeoutOr(this.#searchAndCache(key, latest, openCluster), WAIT_MS, () => undefined);
     const result = this.#results.get(key);

@@ -40,7 +40,7 @@ export class Queues implements OnApplicationShutdown {
   /** The copy queues, by the name of the store that gets the copies. */
   readonly copies: ReadonlyMap<string, CopyJobQueue>;
   /** The maintenance and drill queues, by store name. */
-  readonly keeping: ReadonlyMap<string, JobQueue<MaintenanceQueue>>;
+  readonly maintenance: ReadonlyMap<string, JobQueue<MaintenanceQueue>>;
   readonly drills: ReadonlyMap<string, JobQueue<DrillsQueue>>;
   /** The chunk and put queues. The API only inspects them. */
   readonly chunks: readonly JobQueue[];
@@ -56,14 +56,16 @@ export class Queues implements OnApplicationShutdown {
     this.backups = new Map(
       boot.stores.names.map((store) => [store, openQueue(redis, backupsQueue(store), options)]),
     );
-    const targets = new Set(Object.values(boot.config.stores).flatMap(({ replicateTo }) => replicateTo));
+    const replicationTargets = new Set(
+      Object.values(boot.config.stores).flatMap(({ replicateTo }) => replicateTo),
+    );
     this.copies = new Map(
-      Array.from(targets, (store) => [
+      Array.from(replicationTargets, (store) => [
         store,
         openQueue(redis, copiesQueue({ store, kind: boot.stores.config(store).kind }), options),
       ]),
     );
-    this.keeping = new Map(
+    this.maintenance = new Map(
       boot.stores.names.map((store) => [store, openQueue(redis, maintenanceQueue(store), options)]),
     );
     this.drills = new Map(
@@ -78,11 +80,13 @@ export class Queues implements OnApplicationShutdown {
   }
 
   async onApplicationShutdown(): Promise<void> {
-    const perStore = [this.backups, this.copies, this.keeping, this.drills].flatMap((queues) => [
+    const perStoreQueues = [this.backups, this.copies, this.maintenance, this.drills].flatMap((queues) => [
       ...queues.values(),
     ]);
     await Promise.all(
-      [this.requests, this.thaws, this.webhooks, ...perStore, ...this.chunks].map((queue) => queue.close()),
+      [this.requests, this.thaws, this.webhooks, ...perStoreQueues, ...this.chunks].map((queue) =>
+        queue.close(),
+      ),
     );
   }
 }
@@ -134,7 +138,7 @@ export function startWorker<Name extends QueueName, Result>(
   redis: RedisHandle,
   queue: Name,
   process: JobProcessor<Name, Result>,
-): { readonly worker: Worker<JobData[KindOf<Name>], Result>; readonly unwatch: () => void } {
+): { readonly worker: Worker<JobData[KindOf<Name>], Result>; readonly removeLivenessCheck: () => void } {
   const { log, telemetry } = boot;
   const worker = openWorker<Name, Result>(
     redis,
@@ -146,5 +150,5 @@ export function startWorker<Name extends QueueName, Result>(
       onError: (error) => log.debug('A queue worker reported an error.', { queue, error }),
     },
   );
-  return { worker, unwatch: monitorWorker(boot, worker as Worker) };
+  return { worker, removeLivenessCheck: monitorWorker(boot, worker as Worker) };
 }

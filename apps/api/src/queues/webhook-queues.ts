@@ -14,13 +14,13 @@ export type WebhookJobQueue = JobQueue<typeof WEBHOOKS_QUEUE>;
 
 /** The queues of webhooks, each opened when it is first needed. */
 export interface WebhookQueues {
-  of(webhook: string): WebhookJobQueue;
+  getOrOpen(webhook: string): WebhookJobQueue;
   /** The queue that earlier versions used for all webhooks. An older replica may still add to it. */
   readonly shared: WebhookJobQueue;
   /** The queues of the configured webhooks, and the shared queue. */
   readonly configured: readonly WebhookJobQueue[];
   /** Returns all webhook queues, including those of webhooks that only other replicas know or that were removed recently. */
-  all(): Promise<WebhookJobQueue[]>;
+  openAll(): Promise<WebhookJobQueue[]>;
   close(): Promise<void>;
 }
 
@@ -37,12 +37,12 @@ export function openWebhookQueues(
     return queue;
   };
   return {
-    of: getOrOpenQueue,
+    getOrOpen: getOrOpenQueue,
     shared: sharedQueue,
     get configured() {
       return [sharedQueue, ...config.webhooks.map(({ name }) => getOrOpenQueue(name))];
     },
-    async all() {
+    async openAll() {
       const knownWebhooks = await orRedisError(redis.client.zrange(keys.webhooks(redis.prefix), '0', '-1'));
       const names = new Set([...config.webhooks.map(({ name }) => name), ...knownWebhooks]);
       return [sharedQueue, ...Array.from(names, getOrOpenQueue)];

@@ -9,7 +9,7 @@ import {
   formatRecoverySheet,
   listRecoveryProcedures,
 } from '@etcd-kloset/restore';
-import { previewRestore } from '@etcd-kloset/restore-plan';
+import { previewRestoreNotices } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { LATEST, decodeQueryBytes } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
@@ -43,13 +43,13 @@ export class RecoveryService {
     const { id, cluster } = base.summary;
     const openedStore = await this.boot.stores.open(point.store, 'read');
     const summary = await readSummaryFlaggingRotatedKey(base.cluster, id);
-    const { warnings, notes } = previewRestore(point);
-    const { description, view } = await describeStoreForCaller(openedStore, caller);
+    const { warnings, notes } = previewRestoreNotices(point);
+    const { description, view: storeView } = await describeStoreForCaller(openedStore, caller);
     const detection = detectDistribution(summary);
     const { distribution = detection.distribution, host } = query;
     const reference = time === undefined ? id : snapshot;
-    const choices = { distribution, host, reference, revision, time, storeName: view.name };
-    const { hosts, ways } = await listRecoveryProcedures(summary, description, choices);
+    const recoveryOptions = { distribution, host, reference, revision, time, storeName: storeView.name };
+    const { hosts, ways: procedures } = await listRecoveryProcedures(summary, description, recoveryOptions);
     const recovery = {
       snapshot: id,
       cluster,
@@ -59,13 +59,13 @@ export class RecoveryService {
       writtenAt: time === undefined ? point.time?.toISOString() : undefined,
       newerChanges: newerWrite && { revision: newerWrite.revision, time: newerWrite.time.toISOString() },
       warnings,
-      store: view,
+      store: storeView,
       distribution,
       certain: query.distribution !== undefined || detection.isCertain,
       hosts,
-      ways,
+      ways: procedures,
       sheet: formatRecoverySheet(description, cluster, hosts.map(({ name }) => name).sort()),
-      remarks: [...listStorePlaceholderHints(view), ...notes],
+      remarks: [...listStorePlaceholderHints(storeView), ...notes],
     };
     return recoverySchema.parse(recovery);
   }
@@ -74,13 +74,13 @@ export class RecoveryService {
   async #findRestorePoint(caller: Principal, query: Parameters<RestorePointsService['find']>[1]) {
     try {
       return {
-        point: await this.restorePoints.select(caller, query, { allowIncomplete: true }),
+        point: await this.restorePoints.selectForRestore(caller, query, { allowIncomplete: true }),
         time: undefined,
       };
     } catch (error) {
       if (query.time === undefined || !isKlosetError(error) || !error.code.startsWith('key.')) throw error;
       return {
-        point: await this.restorePoints.select(
+        point: await this.restorePoints.selectForRestore(
           caller,
           { ...query, time: undefined },
           { allowIncomplete: true, ignoresNewerWrites: true },
@@ -98,12 +98,12 @@ export class RecoveryService {
     rejectRevisionWithTime(request.revision, request.time);
     rejectRevisionWithTime(request.beforeRevision, request.beforeTime);
     const query = await this.#extendDiffToNewestWrite(caller, snapshot, request);
-    const base =
+    const baseSnapshotReference =
       query.revision === undefined
         ? snapshot
         : (await this.restorePoints.find(caller, { ...query, snapshot })).snapshot;
-    const foundSnapshot = await this.finder.find(caller, base, query);
-    const { description, view } = await describeStoreForCaller(
+    const foundSnapshot = await this.finder.find(caller, baseSnapshotReference, query);
+    const { description, view: storeView } = await describeStoreForCaller(
       await this.boot.stores.open(foundSnapshot.store, 'read'),
       caller,
     );
@@ -126,7 +126,7 @@ export class RecoveryService {
             time: beforeTime,
           },
     });
-    return { snapshot: foundSnapshot.id, cluster: foundSnapshot.cluster, store: view, commands };
+    return { snapshot: foundSnapshot.id, cluster: foundSnapshot.cluster, store: storeView, commands };
   }
 
   /**

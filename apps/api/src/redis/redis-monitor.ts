@@ -19,14 +19,14 @@ export class RedisMonitor implements OnApplicationShutdown {
    * How long Redis has left pings unanswered. It counts intervals instead of elapsed time, so that a pause of this
    * process is not blamed on Redis.
    */
-  #unanswered = 0;
+  #missedPingCount = 0;
   #wasReady = false;
   #isPinging = false;
 
   constructor(@Inject(REDIS) { client }: RedisHandle) {
     this.#client = client;
     this.#timer = setInterval(() => {
-      this.#unanswered++;
+      this.#missedPingCount++;
       void this.#ping();
     }, PING_INTERVAL_MS);
     client.on('ready', this.#onReady);
@@ -34,13 +34,13 @@ export class RedisMonitor implements OnApplicationShutdown {
 
   /** Whether Redis is connected and answered a recent ping. */
   isAvailable(): boolean {
-    return this.#client.status === 'ready' && this.#unanswered < MAX_MISSED_PINGS;
+    return this.#client.status === 'ready' && this.#missedPingCount < MAX_MISSED_PINGS;
   }
 
   /** Runs work that needs Redis. @throws JobsError `redis.unreachable`, immediately if Redis is known to be unavailable */
   runIfAvailable<Result>(work: () => Promise<Result>): Promise<Result> {
     // Requests can arrive before the first connection is established.
-    const isConnecting = !this.#wasReady && this.#unanswered < MAX_MISSED_PINGS;
+    const isConnecting = !this.#wasReady && this.#missedPingCount < MAX_MISSED_PINGS;
     return this.isAvailable() || isConnecting
       ? orRedisError(work())
       : Promise.reject(redisUnavailableError());
@@ -56,7 +56,7 @@ export class RedisMonitor implements OnApplicationShutdown {
     this.#isPinging = true;
     try {
       await this.#client.ping();
-      this.#unanswered = 0;
+      this.#missedPingCount = 0;
       this.#wasReady = true;
     } catch {
       // The connection logs its own errors.

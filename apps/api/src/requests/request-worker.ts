@@ -14,7 +14,7 @@ import { getLegacyDueTime, startScheduledBackup } from '../schedules/start-due-b
 import { refuseRequest } from './refuse-request.ts';
 
 /** Starts the worker that turns jobs of the `requests` queue into backups. */
-export function openRequestWorker(boot: Boot, redis: RedisHandle, queues: Queues): Worker {
+export function startRequestWorker(boot: Boot, redis: RedisHandle, queues: Queues): Worker {
   const { worker } = startWorker(boot, redis, REQUESTS_QUEUE, (job: RequestsJob) =>
     processRequest(boot, redis, queues, job),
   );

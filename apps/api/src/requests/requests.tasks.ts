@@ -4,7 +4,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { emitRefusalsForFailedJobs } from './refuse-request.ts';
-import { openRequestWorker } from './request-worker.ts';
+import { startRequestWorker } from './request-worker.ts';
 
 const FAILED_REQUESTS_MS = 10_000;
 
@@ -17,7 +17,7 @@ export class RequestTasks extends BackgroundService {
     const { redis, log } = this.boot;
     const reportedIds = new Set<string>();
     return [
-      this.drainOnStop(openRequestWorker(this.boot, redis, this.backgroundQueues)),
+      this.drainOnStop(startRequestWorker(this.boot, redis, this.backgroundQueues)),
       startBackgroundLoop({ name: 'failed requests', log, everyMs: FAILED_REQUESTS_MS }, (signal) =>
         unlessAborted(emitRefusalsForFailedJobs(redis, this.backgroundQueues.requests, reportedIds), signal),
       ),

@@ -40,11 +40,11 @@ function* iterateDueTimes(
   step: 1 | -1,
 ): Generator<number, undefined> {
   const rule = parseCronRule(cron);
-  const today = Math.floor((from + getUtcOffset(from, timeZone)) / DAY_MS) * DAY_MS;
+  const startDayMs = Math.floor((from + getUtcOffset(from, timeZone)) / DAY_MS) * DAY_MS;
   let upcomingTimes: number[] = [];
   // Start a day early, because a clock change can shift a time into the next day.
-  for (let day = today - step * DAY_MS; ; day += step * DAY_MS) {
-    const isDue = rule.isOn(new Date(day));
+  for (let day = startDayMs - step * DAY_MS; ; day += step * DAY_MS) {
+    const isDue = rule.matchesDay(new Date(day));
     if (!isDue && upcomingTimes.length === 0) continue;
     // No time zone changes its offset twice within three days.
     const offsets = [getUtcOffset(day - DAY_MS, timeZone), getUtcOffset(day + 2 * DAY_MS, timeZone)] as const;
@@ -55,7 +55,7 @@ function* iterateDueTimes(
     }
     if (isDue) {
       const instants = rule.times
-        .flatMap((time) => localTimeToInstants(day + time, offsets, timeZone, rule.goesOn))
+        .flatMap((time) => localTimeToInstants(day + time, offsets, timeZone, rule.runsTwiceInRepeatedHour))
         .filter((time) => step * (time - from) >= 0);
       upcomingTimes = [...new Set([...upcomingTimes, ...instants])].sort((a, b) => step * (a - b));
     }
@@ -77,23 +77,23 @@ function* iterateDueTimes(
  */
 function localTimeToInstants(
   localTimeMs: number,
-  [before, after]: readonly [number, number],
+  [offsetBeforeMs, offsetAfterMs]: readonly [number, number],
   timeZone: string,
   runsTwiceInRepeatedHour: boolean,
 ): number[] {
-  if (before === after) return [localTimeMs - before];
-  const instants = [localTimeMs - before, localTimeMs - after].filter(
+  if (offsetBeforeMs === offsetAfterMs) return [localTimeMs - offsetBeforeMs];
+  const instants = [localTimeMs - offsetBeforeMs, localTimeMs - offsetAfterMs].filter(
     (time) => time + getUtcOffset(time, timeZone) === localTimeMs,
   );
-  if (instants.length === 0) return [localTimeMs - before];
+  if (instants.length === 0) return [localTimeMs - offsetBeforeMs];
   return runsTwiceInRepeatedHour ? instants : instants.slice(0, 1);
 }
 
 interface Rule {
-  readonly isOn: (day: Date) => boolean;
+  readonly matchesDay: (day: Date) => boolean;
   /** The due times within a matching day, in milliseconds after midnight. */
   readonly times: readonly number[];
-  readonly goesOn: boolean;
+  readonly runsTwiceInRepeatedHour: boolean;
 }
 
 const rules = new LRUCache<string, Rule>({ max: 1000 });
@@ -103,14 +103,14 @@ function parseCronRule(cron: string): Rule {
   if (cachedRule !== undefined) return cachedRule;
   const { fields } = CronExpressionParser.parse(cron, { tz: 'UTC' });
   const minutes = fields.minute.values;
-  const times = fields.hour.values.flatMap((hour) =>
+  const timesOfDayMs = fields.hour.values.flatMap((hour) =>
     minutes.map((minute) => hour * HOUR_MS + minute * MINUTE_MS),
   );
   const [minute = '', hour = '', date = '', , weekday = ''] = cron.trim().split(/\s+/);
   const rule = {
-    isOn: createDayMatcher(fields, /^[*?]/.test(date) || /^[*?]/.test(weekday)),
-    times,
-    goesOn: !/^[\d,]+$/.test(minute + hour),
+    matchesDay: createDayMatcher(fields, /^[*?]/.test(date) || /^[*?]/.test(weekday)),
+    times: timesOfDayMs,
+    runsTwiceInRepeatedHour: !/^[\d,]+$/.test(minute + hour),
   };
   rules.set(cron, rule);
   return rule;
@@ -125,9 +125,9 @@ function parseCronRule(cron: string): Rule {
 function createDayMatcher(
   { month, dayOfMonth, dayOfWeek }: CronExpression['fields'],
   hasWildcardDayField: boolean,
-): Rule['isOn'] {
+): Rule['matchesDay'] {
   const months: readonly number[] = month.values;
-  const dates: readonly unknown[] = dayOfMonth.values;
+  const daysOfMonth: readonly unknown[] = dayOfMonth.values;
   const weekdays = dayOfWeek.values;
   const { nthDay } = dayOfWeek;
   const isLastDate = dayOfMonth.hasLastChar;
@@ -137,14 +137,14 @@ function createDayMatcher(
     hasWildcardDayField &&
     (isLastDate ||
       months.some((each) =>
-        dates.some((date) => Number(date) <= new Date(Date.UTC(2028, each, 0)).getUTCDate()),
+        daysOfMonth.some((date) => Number(date) <= new Date(Date.UTC(2028, each, 0)).getUTCDate()),
       ));
   return (day) => {
     if (!months.includes(day.getUTCMonth() + 1)) return false;
     const date = day.getUTCDate();
     const isInLastDaysOfMonth = (days: number): boolean =>
       new Date(day.getTime() + days * DAY_MS).getUTCDate() <= days;
-    const matchesDayOfMonth = dates.includes(date) || (isLastDate && isInLastDaysOfMonth(1));
+    const matchesDayOfMonth = daysOfMonth.includes(date) || (isLastDate && isInLastDaysOfMonth(1));
     const matchesWeekday = weekdays.some((each) => {
       if (Number.parseInt(String(each), 10) % 7 !== day.getUTCDay()) return false;
       return typeof each === 'number'

@@ -35,11 +35,12 @@ export function computeRpoDeadlines(
 ): RpoTimes {
   const rpoMs = rpoSeconds * 1000;
   const missedAt = since + rpoMs;
-  const earliestMs = since + rpoMs * MIN_AT_RISK_FRACTION;
-  const [run] = listNextRuns(cluster, new Date(since), 1);
-  const expectedAt = run?.getTime() ?? since + computeLastBackupInterval(indexed);
+  const earliestAtRiskMs = since + rpoMs * MIN_AT_RISK_FRACTION;
+  const [nextRunTime] = listNextRuns(cluster, new Date(since), 1);
+  const expectedAt = nextRunTime?.getTime() ?? since + computeLastBackupInterval(indexed);
   // If the RPO is shorter than the backup interval, it is missed every time.
-  const atRiskFrom = expectedAt < missedAt ? Math.max(earliestMs, (expectedAt + missedAt) / 2) : earliestMs;
+  const atRiskFrom =
+    expectedAt < missedAt ? Math.max(earliestAtRiskMs, (expectedAt + missedAt) / 2) : earliestAtRiskMs;
   return { missedAt, atRiskFrom };
 }
 

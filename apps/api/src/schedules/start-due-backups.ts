@@ -65,9 +65,9 @@ export async function startDueBackups(
 
   // Read the clock only now, because the Redis command may have waited through an outage.
   const now = clock();
-  const state = storeIndex.get(store);
-  const isStoreScanned = state?.scannedAt !== undefined;
-  const { newest: newestSnapshot } = findNewestClusterSnapshots(state, name);
+  const storeState = storeIndex.get(store);
+  const isStoreScanned = storeState?.scannedAt !== undefined;
+  const { newest: newestSnapshot } = findNewestClusterSnapshots(storeState, name);
   const newestAt = newestSnapshot === undefined ? undefined : new Date(newestSnapshot.time);
   const fingerprint = scheduleFingerprint(schedule);
   let unhandledSince = now;

@@ -21,7 +21,7 @@ import { type InputOf } from '../contract/route.ts';
 import type * as routes from '../contract/routes/snapshots.ts';
 import { type FoundSnapshot, type keysPage } from '../contract/routes/snapshots.ts';
 import { type Slot } from '../http/concurrency-limits.ts';
-import { abortOnClose, sendParts } from '../http/stream-response.ts';
+import { createCloseSignal, streamBodyAndEnd } from '../http/stream-response.ts';
 import { createKeyCountCache, paginateKeyCounts } from './key-counts.ts';
 import { ReadLimitsService } from './read-limits.service.ts';
 import { RestorePointsService } from './restore-points.service.ts';
@@ -38,14 +38,18 @@ export class DownloadService {
   readonly #keyCounts = createKeyCountCache();
 
   /** Sends the snapshot as a file that `etcdutl snapshot restore` accepts. */
-  async send(
+  async sendSnapshotFile(
     caller: Principal,
     snapshot: string,
     query: InputOf<typeof routes.downloadSnapshot>['query'] & Pick<SendSnapshotOptions, 'transform'>,
     request: Request,
     response: Response,
   ): Promise<void> {
-    const resolvedQuery = await this.restorePoints.resolve(caller, { ...query, snapshot }, response);
+    const resolvedQuery = await this.restorePoints.resolveQueryAndSetHeader(
+      caller,
+      { ...query, snapshot },
+      response,
+    );
     const foundSnapshot = await this.finder.find(caller, resolvedQuery.snapshot, resolvedQuery);
     if (resolvedQuery.snapshot === LATEST) {
       const { store, ring } = await this.boot.stores.open(foundSnapshot.store, 'read');
@@ -53,11 +57,11 @@ export class DownloadService {
         await openSnapshot(store, ring, foundSnapshot.id, foundSnapshot.cluster),
       );
     }
-    const disconnection = abortOnClose(response);
+    const disconnectSignal = createCloseSignal(response);
     const downloadSlot = await this.readLimits.downloads
-      .take(tooManyDownloadsError, disconnection)
+      .take(tooManyDownloadsError, disconnectSignal)
       .catch((error: unknown) => {
-        if (!disconnection.aborted) throw error;
+        if (!disconnectSignal.aborted) throw error;
       });
     // The client has disconnected.
     if (downloadSlot === undefined) return;
@@ -66,7 +70,7 @@ export class DownloadService {
       const prefix = decodeQueryBytes(query.prefix, query.base64);
       await this.#sendFile(
         foundSnapshot,
-        { ...resolvedQuery, prefix, place: downloadSlot, gone: disconnection },
+        { ...resolvedQuery, prefix, downloadSlot, disconnectSignal },
         request,
         response,
       );
@@ -83,7 +87,7 @@ export class DownloadService {
   ): Promise<z.infer<typeof keysPage>> {
     const foundSnapshot = await this.finder.find(caller, snapshot, query);
     const { id, cluster, store } = foundSnapshot;
-    const counts = await this.#keyCounts.of(`${store}/${id}`, async (count) => {
+    const counts = await this.#keyCounts.getOrCompute(`${store}/${id}`, async (count) => {
       const { free: releaseSlot } = await this.readLimits.downloads.take(tooManyDownloadsError);
       try {
         await requireThawed(this.boot, foundSnapshot);
@@ -104,7 +108,14 @@ export class DownloadService {
    */
   async #sendFile(
     view: FoundSnapshot,
-    { place: downloadSlot, gone: signal, prefix, revision, bumpRevision, transform }: SendSnapshotOptions,
+    {
+      downloadSlot,
+      disconnectSignal: signal,
+      prefix,
+      revision,
+      bumpRevision,
+      transform,
+    }: SendSnapshotOptions,
     request: Request,
     response: Response,
   ): Promise<void> {
@@ -138,10 +149,10 @@ export class DownloadService {
         const parts = streamThroughSpool(snapshotStream, {
           folder: config.limits.spoolFolder,
           releaseRequest: downloadSlot.releaseRequest,
-          reserve: (bytes) => this.readLimits.spool.reserve(bytes),
+          reserveDiskSpace: (bytes) => this.readLimits.spool.reserve(bytes),
           onSpooled: () => void snapshotStream.close().then(downloadSlot.free, downloadSlot.free),
         });
-        await sendParts(response, parts);
+        await streamBodyAndEnd(response, parts);
       }
     } catch (error) {
       // The client has disconnected.
@@ -166,9 +177,9 @@ interface SendSnapshotOptions extends Omit<StreamOptions, 'partOf'> {
   /** Changes a snapshot that is sent without a prefix. */
   readonly transform?: StreamOptions['partOf'];
   /** The download slot. It is released as soon as the rest of the file is spooled to disk. */
-  readonly place: Slot;
+  readonly downloadSlot: Slot;
   /** Aborted when the client disconnects. */
-  readonly gone: AbortSignal;
+  readonly disconnectSignal: AbortSignal;
 }
 
 /** The `etcdutl` command for the file. If the caller chose a revision bump, even 0, the command adds none. */
@@ -178,10 +189,10 @@ async function buildRestoreCommand(
   bumpAppliedToFile: number | undefined,
   signal: AbortSignal,
 ): Promise<string> {
-  const token = newClusterToken(snapshot.summary.id);
+  const clusterToken = newClusterToken(snapshot.summary.id);
   const bumpRevision =
     bumpAppliedToFile === undefined ? (await planRevisionBump(snapshot, {}, signal)).bumpRevision : 0;
-  return buildGenericEtcdutlCommand(snapshot, { file, token, bumpRevision }).command;
+  return buildGenericEtcdutlCommand(snapshot, { file, token: clusterToken, bumpRevision }).command;
 }
 
 /** Node writes headers as Latin-1. This makes non-ASCII member names arrive as UTF-8. */

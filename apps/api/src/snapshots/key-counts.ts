@@ -10,7 +10,7 @@ type Count = (snapshot: OpenedSnapshot) => Promise<KeyCounts>;
 /** Caches the key counts of snapshots, so that all pages of a list share one count. */
 export interface KeyCountCache {
   /** @param work opens the snapshot and counts its keys; it is called only on a cache miss */
-  of(snapshot: string, work: (count: Count) => Promise<KeyCounts>): Promise<KeyCounts>;
+  getOrCompute(snapshot: string, work: (count: Count) => Promise<KeyCounts>): Promise<KeyCounts>;
 }
 
 /** The number of snapshots whose key counts are cached. Each cache entry has at most about 4,000 prefixes. */
@@ -19,7 +19,7 @@ const MAX_CACHED_SNAPSHOTS = 20;
 export function createKeyCountCache(): KeyCountCache {
   const countsCache = new LRUCache<string, Promise<KeyCounts>>({ max: MAX_CACHED_SNAPSHOTS });
   return {
-    of(snapshot, work) {
+    getOrCompute(snapshot, work) {
       const cachedCounts = countsCache.get(snapshot);
       if (cachedCounts !== undefined) return cachedCounts;
       const countsPromise = work((openedSnapshot) => countKeys(openedSnapshot));

@@ -19,7 +19,11 @@ export class RestoreAccessService {
    * Finds a snapshot like {@link SnapshotFinderService.find}, but judges a cluster whose labels the API no longer knows by the
    * labels of the snapshot.
    */
-  async find(caller: Principal, snapshot: string, scope: SnapshotScope): Promise<FoundSnapshot> {
+  async findAccessibleSnapshot(
+    caller: Principal,
+    snapshot: string,
+    scope: SnapshotScope,
+  ): Promise<FoundSnapshot> {
     const foundSnapshot = await this.#findInUnregisteredCluster(caller, snapshot, scope);
     return foundSnapshot ?? this.finder.find(caller, snapshot, scope);
   }

@@ -21,7 +21,7 @@ import { type InputOf } from '../contract/route.ts';
 import type * as routes from '../contract/routes/snapshots.ts';
 import { tooManyReadsError } from '../http/concurrency-limits.ts';
 import { compareByKey, paginate } from '../http/pagination.ts';
-import { abortOnClose } from '../http/stream-response.ts';
+import { createCloseSignal } from '../http/stream-response.ts';
 import { ReadLimitsService } from './read-limits.service.ts';
 import { requireThawed, type SnapshotScope, SnapshotFinderService } from './snapshot-finder.service.ts';
 
@@ -44,15 +44,20 @@ export class RestorePointsService {
    *
    * @throws what {@link find} throws
    */
-  async resolve<Query extends RestorePointQuery>(
+  async resolveQueryAndSetHeader<Query extends RestorePointQuery>(
     caller: Principal,
     query: Query,
     response: Response,
   ): Promise<Omit<Query, 'time'>> {
     const { time, ...scope } = query;
     if (time === undefined && (scope.revision === undefined || scope.snapshot !== LATEST)) return scope;
-    const { snapshot, store, revision, at } = await this.find(caller, query, abortOnClose(response));
-    setRestorePointHeader(response, at);
+    const {
+      snapshot,
+      store,
+      revision,
+      at: timeResolution,
+    } = await this.find(caller, query, createCloseSignal(response));
+    setRestorePointHeader(response, timeResolution);
     return { ...scope, snapshot, store, revision };
   }
 
@@ -72,7 +77,7 @@ export class RestorePointsService {
   }
 
   /** Like {@link find}, for a restore: the result is the input of `planRestore`. */
-  select(
+  selectForRestore(
     caller: Principal,
     query: RestorePointQuery,
     options: Pick<RestoreRequest, 'allowIncomplete' | 'ignoresNewerWrites'>,
@@ -93,7 +98,7 @@ export class RestorePointsService {
     const foundSnapshot = await this.finder.find(caller, snapshot, query);
     const openedStore = await this.boot.stores.open(
       foundSnapshot.store,
-      this.boot.stores.can(foundSnapshot.store, 'decrypt') ? 'decrypt' : 'read',
+      this.boot.stores.hasKeyFor(foundSnapshot.store, 'decrypt') ? 'decrypt' : 'read',
     );
     const request = {
       reference: snapshot === LATEST ? LATEST : foundSnapshot.id,
@@ -140,7 +145,7 @@ export class RestorePointsService {
     const { snapshot, at, ...point } = await this.find(
       caller,
       { ...query, snapshot: LATEST },
-      abortOnClose(response),
+      createCloseSignal(response),
     );
     setRestorePointHeader(response, at);
     const revision = point.revision ?? at?.revision ?? 0;

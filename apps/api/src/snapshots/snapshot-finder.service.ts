@@ -100,10 +100,12 @@ function findInIndex(
 ): FoundSnapshot | undefined {
   let foundSnapshot: FoundSnapshot | undefined;
   let foundSnapshotCluster: ClusterSnapshots | undefined;
-  const states = storeIndex.all().filter(({ name }) => store === undefined || name === store);
+  const storeStates = storeIndex
+    .listStoreStates()
+    .filter(({ name }) => store === undefined || name === store);
   for (const state of [
-    ...states.filter(({ error }) => error === undefined),
-    ...states.filter(({ error }) => error !== undefined),
+    ...storeStates.filter(({ error }) => error === undefined),
+    ...storeStates.filter(({ error }) => error !== undefined),
   ]) {
     for (const indexedCluster of state.contents.values()) {
       if (cluster !== undefined && indexedCluster.cluster !== cluster) continue;
@@ -151,10 +153,12 @@ async function rescanAndFind(
 ): Promise<FoundSnapshot | undefined> {
   const { cluster, store } = scope;
   const scans = storeIndex
-    .all()
+    .listStoreStates()
     .filter(({ name, scannedAt }) => scannedAt !== undefined && (store === undefined || name === store))
     .map(({ name }) =>
-      cluster === undefined ? storeIndex.find(name, id) : storeIndex.scanCluster(name, cluster),
+      cluster === undefined
+        ? storeIndex.searchAndIndexSnapshot(name, id)
+        : storeIndex.scanCluster(name, cluster),
     );
   await waitForAllWithTimeout(scans, TIMEOUT_MS);
   return findInIndex(storeIndex, id, scope);

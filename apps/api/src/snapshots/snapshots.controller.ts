@@ -43,7 +43,7 @@ export class SnapshotsController {
     @Input() { params, query }: InputOf<typeof routes.readSnapshot>,
     @Caller() caller: Principal,
   ): Promise<Answer<SnapshotDetail>> {
-    const foundSnapshot = await this.access.find(caller, params.snapshot, query);
+    const foundSnapshot = await this.access.findAccessibleSnapshot(caller, params.snapshot, query);
     return okResponse(await this.snapshots.read(foundSnapshot));
   }
 
@@ -63,7 +63,7 @@ export class SnapshotsController {
     @Req() request: Request,
     @Res() response: Response,
   ): Promise<void> {
-    await this.downloads.send(caller, params.snapshot, query, request, response);
+    await this.downloads.sendSnapshotFile(caller, params.snapshot, query, request, response);
   }
 
   @Operation(routes.countSnapshotKeys)

@@ -35,7 +35,7 @@ describe('mergeNewestFirst', () => {
     fc.assert(
       fc.property(parts, bound, bound, fc.nat(30), (all, since, until, skipped) => {
         const sorted = all
-          .flatMap((each) => each.snapshots.ids.map((id): ListedSnapshot => ({ id, part: each })))
+          .flatMap((each) => each.snapshots.ids.map((id): ListedSnapshot => ({ id, clusterInStore: each })))
           .filter(({ id }) => since === undefined || parseIdTime(id) >= since)
           .filter(({ id }) => until === undefined || parseIdTime(id) < until)
           .map(getSnapshotSortKey)

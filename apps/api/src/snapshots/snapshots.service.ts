@@ -1,5 +1,5 @@
 import { parseIdTime, clusterByName } from '@etcd-kloset/kloset';
-import { type Boot, hasLabels, type Principal, storeHangsError, BOOT } from '@etcd-kloset/platform';
+import { type Boot, hasLabels, type Principal, storeTimeoutError, BOOT } from '@etcd-kloset/platform';
 import { withTimeout } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import * as z from 'zod';
@@ -52,7 +52,7 @@ export class SnapshotsService {
       this.storeIndex,
       (name) => store === undefined || name === store,
     );
-    await this.indexRefresh.refresh({ store, cluster });
+    await this.indexRefresh.indexReportedAndRescan({ store, cluster });
     const snapshots = mergeNewestFirst(this.#selectClusters(principal, query), {
       since: parseOptionalDate(since),
       until: parseOptionalDate(until),
@@ -83,7 +83,9 @@ export class SnapshotsService {
 
   /** The cluster folders that match the query and that the caller may see. */
   #selectClusters(principal: Principal, { cluster, store }: Query): IndexedCluster[] {
-    const states = this.storeIndex.all().filter(({ name }) => store === undefined || name === store);
+    const storeStates = this.storeIndex
+      .listStoreStates()
+      .filter(({ name }) => store === undefined || name === store);
     const homeStoreByCluster = new Map(
       this.clusterAccess.listLastKnown().map((each) => [each.name, each.store]),
     );
@@ -92,7 +94,7 @@ export class SnapshotsService {
       folder: string,
       indexedCluster: ClusterSnapshots,
     ): ClusterSnapshots[] =>
-      states
+      storeStates
         .filter((state) =>
           isListedAsOriginalStore(this.boot.config, {
             store: state.name,
@@ -101,7 +103,7 @@ export class SnapshotsService {
           }),
         )
         .flatMap(({ contents }) => contents.get(folder) ?? []);
-    return states
+    return storeStates
       .flatMap(({ name, contents }) =>
         Array.from(contents, ([folder, indexedCluster]) => ({
           store: name,
@@ -170,7 +172,7 @@ async function readPage(
       lastSnapshot = batch[index];
     }
     if (batch.length < batchSize) return { items };
-    recordsRead += batch.filter(({ id, part }) => !part.snapshots.newest.has(id)).length;
+    recordsRead += batch.filter(({ id, clusterInStore }) => !clusterInStore.snapshots.newest.has(id)).length;
   }
   return { items, next: encodeCursor(getSnapshotSortKey(lastSnapshot!)) };
 }
@@ -187,13 +189,13 @@ function takeUpTo<Item>(items: Iterator<Item>, maxItems: number): Item[] {
 
 async function loadSnapshotView(
   { stores }: Pick<Boot, 'stores'>,
-  { id, part: { store, folder, snapshots } }: ListedSnapshot,
+  { id, clusterInStore: { store, folder, snapshots } }: ListedSnapshot,
 ): Promise<SnapshotView | undefined> {
   const readView = async (): Promise<SnapshotView | undefined> =>
     readSnapshotView(await stores.open(store, 'read'), folder, id);
   return (
     snapshots.newest.get(id) ??
-    (await withTimeout(readView(), TIMEOUT_MS, (ms) => storeHangsError(store, ms)))
+    (await withTimeout(readView(), TIMEOUT_MS, (ms) => storeTimeoutError(store, ms)))
   );
 }
 
@@ -208,7 +210,7 @@ export interface IndexedCluster {
 
 export interface ListedSnapshot {
   readonly id: string;
-  readonly part: IndexedCluster;
+  readonly clusterInStore: IndexedCluster;
 }
 
 interface Between {
@@ -219,7 +221,7 @@ interface Between {
 }
 
 /** The sort key of a list. Ids begin with the time, and the store separates copies of one snapshot. */
-export function getSnapshotSortKey({ id, part: { store, snapshots } }: ListedSnapshot): string {
+export function getSnapshotSortKey({ id, clusterInStore: { store, snapshots } }: ListedSnapshot): string {
   return `${id} ${store} ${snapshots.cluster}`;
 }
 
@@ -227,16 +229,17 @@ export function getSnapshotSortKey({ id, part: { store, snapshots } }: ListedSna
  * Lazily merges the clusters' snapshots within the bounds, newest first and without replicated duplicates.
  */
 export function* mergeNewestFirst(
-  parts: readonly IndexedCluster[],
-  between: Between,
+  clustersInStores: readonly IndexedCluster[],
+  bounds: Between,
 ): Generator<ListedSnapshot> {
-  const cursors = parts.map((part) => ({ part, ...findIdRange(part, between), key: '' }));
+  const cursors = clustersInStores.map((part) => ({ part, ...findIdRange(part, bounds), key: '' }));
   const advanceCursor = (clusterCursor: (typeof cursors)[number]): void => {
     const id =
       clusterCursor.to > clusterCursor.from
         ? clusterCursor.part.snapshots.ids[--clusterCursor.to]!
         : undefined;
-    clusterCursor.key = id === undefined ? '' : getSnapshotSortKey({ id, part: clusterCursor.part });
+    clusterCursor.key =
+      id === undefined ? '' : getSnapshotSortKey({ id, clusterInStore: clusterCursor.part });
   };
   cursors.forEach(advanceCursor);
   while (cursors.length > 0) {
@@ -245,16 +248,19 @@ export function* mergeNewestFirst(
     const { part } = newestCursor;
     const id = part.snapshots.ids[newestCursor.to]!;
     if (part.originals?.some((indexedCluster) => hasSnapshot(indexedCluster, id)) !== true)
-      yield { id, part };
+      yield { id, clusterInStore: part };
     advanceCursor(newestCursor);
   }
 }
 
-function findIdRange(part: IndexedCluster, { since, until, after }: Between): { from: number; to: number } {
-  const { ids } = part.snapshots;
+function findIdRange(
+  clusterInStore: IndexedCluster,
+  { since, until, after }: Between,
+): { from: number; to: number } {
+  const { ids } = clusterInStore.snapshots;
   const isBeforeSince = (id: string): boolean => since !== undefined && parseIdTime(id) < since;
   const isBeforeUpperBound = (id: string): boolean =>
     (until === undefined || parseIdTime(id) < until) &&
-    (after === undefined || getSnapshotSortKey({ id, part }) < after);
+    (after === undefined || getSnapshotSortKey({ id, clusterInStore }) < after);
   return { from: countBefore(ids, isBeforeSince), to: countBefore(ids, isBeforeUpperBound) };
 }

@@ -41,7 +41,7 @@ export async function putRecords(
   const storage = await openStorage(url);
   const whole = createCredentialRing((await readCredentialFile(writerKeyFile)).credential);
   const { id: folder } = clusterByName(await openStore(storage), whole, thiefOf ?? cluster);
-  const ring = thiefOf === undefined ? whole : { ...whole, clusterIdOf: () => folder };
+  const ring = thiefOf === undefined ? whole : { ...whole, getClusterId: () => folder };
   const ids = await Promise.all(
     snapshots.map(async ({ time, ...overrides }) => {
       const summary = {

@@ -107,7 +107,7 @@ export async function startTestApi(options: TestApiOptions): Promise<TestApi> {
     tokens,
     lines,
     async close() {
-      boot.stop.ask();
+      boot.stop.requestShutdown();
       await api.close();
       await boot.close();
     },

@@ -94,8 +94,8 @@ export async function makeTestStore(elsewhere?: string, cluster?: string): Promi
         connection: { endpoints },
         everyMs: 50,
         signal: stop.signal,
-        inStore: (work) => work(cluster),
-        backUp: () => Promise.reject(new Error('It was not backed up.')),
+        withStoredCluster: (work) => work(cluster),
+        takeFullSnapshot: () => Promise.reject(new Error('It was not backed up.')),
       });
       await pollUntil(async () => (await Promise.race([listSegments(cluster), following]))?.length !== 0, {
         intervalMs: 50,

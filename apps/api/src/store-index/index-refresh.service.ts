@@ -50,7 +50,7 @@ export class IndexRefreshService {
   /**
    * Like `indexReportedSnapshots`, and also rescans the given cluster for snapshots from other programs, at most once a minute.
    */
-  async refresh({ store, cluster }: Where): Promise<void> {
+  async indexReportedAndRescan({ store, cluster }: Where): Promise<void> {
     await waitForAllWithTimeout(
       this.#listReachableStores(store).flatMap((state) => [
         this.#indexReportedInStore(state, cluster),
@@ -80,7 +80,7 @@ export class IndexRefreshService {
   /** Unavailable stores are left out. They are scanned completely when they are back. */
   #listReachableStores(store: string | undefined): StoreState[] {
     return this.#storeIndex
-      .all()
+      .listStoreStates()
       .filter(({ scannedAt, error }) => scannedAt !== undefined && error === undefined)
       .filter(({ name }) => store === undefined || name === store);
   }
@@ -135,7 +135,9 @@ export async function findUnscannedStores(
   isRelevantStore: (store: string) => boolean,
 ): Promise<readonly StoreState[]> {
   const listUnscanned = (): StoreState[] =>
-    storeIndex.all().filter(({ name, scannedAt }) => scannedAt === undefined && isRelevantStore(name));
+    storeIndex
+      .listStoreStates()
+      .filter(({ name, scannedAt }) => scannedAt === undefined && isRelevantStore(name));
   const staleStores = listUnscanned().filter(
     ({ checkedAt }) => checkedAt === undefined || Date.now() - checkedAt.getTime() > SCAN_RETRY_MS,
   );

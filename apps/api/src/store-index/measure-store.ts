@@ -54,34 +54,34 @@ export async function measureStore(
   signal: AbortSignal,
 ): Promise<StoreMeasures> {
   const { store, ring } = openedStore;
-  const folders = new Map<string, { objects: number; kept: number }>();
+  const sizesByFolder = new Map<string, { objects: number; kept: number }>();
   const idHashesByFolder = new Map<string, Hash>();
   const definitionNamesHash = createHash('sha256');
   const foldersNeedingCatalog = new Set<string>();
-  const hasLocks = await usesObjectLocks(store);
+  const hasObjectLocks = await usesObjectLocks(store);
   const clustersWithChangeLog = new Set<string>();
   // Read the records before listing, so that every object they need already existed when the listing began.
   const neededObjects = await listNeededObjects(openedStore, snapshots, signal);
   const prefix = ring.clusterOnly === undefined ? '' : clusterPrefix(ring.clusterOnly.id);
   for await (const { name, size } of store.storage.list(prefix, { signal })) {
     const { cluster, kind, id } = parseObjectName(name);
-    const sums = folders.get(cluster) ?? { objects: 0, kept: 0 };
-    folders.set(cluster, sums);
-    requireMemoryForNames(folders.size, store.storage.url);
-    sums.objects++;
-    sums.kept += size;
+    const folderTotals = sizesByFolder.get(cluster) ?? { objects: 0, kept: 0 };
+    sizesByFolder.set(cluster, folderTotals);
+    requireMemoryForNames(sizesByFolder.size, store.storage.url);
+    folderTotals.objects++;
+    folderTotals.kept += size;
     if (neededObjects.get(name)?.size === size) neededObjects.delete(name);
     if (kind === 'config') definitionNamesHash.update(name);
     if (kind === 'followed') clustersWithChangeLog.add(cluster);
     if (kind === 'followed' || kind === 'forgotten' || kind === 'incomplete')
       foldersNeedingCatalog.add(cluster);
     if (kind !== 'snapshot') continue;
-    if (hasLocks) foldersNeedingCatalog.add(cluster);
-    const digest = idHashesByFolder.get(cluster) ?? createHash('sha256');
-    idHashesByFolder.set(cluster, digest.update(id));
+    if (hasObjectLocks) foldersNeedingCatalog.add(cluster);
+    const idsHasher = idHashesByFolder.get(cluster) ?? createHash('sha256');
+    idHashesByFolder.set(cluster, idsHasher.update(id));
   }
   await excludeRepairedObjects(store, neededObjects);
-  const incompleteSnapshots = [...new Set([...neededObjects.values()].map(({ by }) => by))];
+  const incompleteSnapshots = [...new Set([...neededObjects.values()].map(({ neededBy }) => neededBy))];
   const findings = await mapConcurrently(foldersNeedingCatalog, READS_AT_ONCE, async (folder) => {
     signal.throwIfAborted();
     return [
@@ -92,7 +92,7 @@ export async function measureStore(
   return {
     findings: Object.fromEntries(findings),
     at: new Date(),
-    folders,
+    folders: sizesByFolder,
     ids: new Map([...idHashesByFolder].map(([folder, digest]) => [folder, digest.digest('base64url')])),
     configurations: definitionNamesHash.digest('base64url'),
     incomplete: incompleteSnapshots,
@@ -104,7 +104,7 @@ async function excludeRepairedObjects(
   store: OpenedStore['store'],
   neededObjects: Map<string, NeededObject>,
 ): Promise<void> {
-  for (const folder of new Set([...neededObjects.values()].map(({ by }) => by.folder))) {
+  for (const folder of new Set([...neededObjects.values()].map(({ neededBy }) => neededBy.folder))) {
     const neededDigests = [...neededObjects.keys()].map((name) => ({ digest: parseObjectName(name).id }));
     const replacements = await readUnverifiedReplacements({ store, id: folder }, undefined, {
       needs: neededDigests,
@@ -128,7 +128,7 @@ const digests = new WeakMap<readonly string[], string>();
 
 interface NeededObject {
   readonly size: number;
-  readonly by: SnapshotLocation;
+  readonly neededBy: SnapshotLocation;
 }
 
 /** The objects that the snapshots need, by name. Different clusters share no objects. */
@@ -141,14 +141,14 @@ async function listNeededObjects(
   await mapConcurrently(snapshots, READS_AT_ONCE, async (location) => {
     signal.throwIfAborted();
     try {
-      const { needs } = await readRecordWithoutDecrypting(
+      const { needs: referencedObjects } = await readRecordWithoutDecrypting(
         clusterById(store, ring, location.folder),
         location.id,
       );
-      for (const { kind, digest, size } of needs) {
+      for (const { kind, digest, size } of referencedObjects) {
         neededObjects.set((kind === 'chunk' ? chunkName : tableName)(location.folder, digest), {
           size,
-          by: location,
+          neededBy: location,
         });
       }
     } catch (error) {

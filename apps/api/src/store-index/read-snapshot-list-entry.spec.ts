@@ -16,7 +16,7 @@ async function sampleView(overrides: Omit<MadeUpSnapshot, 'time'>) {
     stores: buildConfigurationFromObject({ stores: { main: { url, writerKeyFile } } }).stores,
   });
   const opened = await stores.open('main', 'read');
-  const view = await readSnapshotView(opened, opened.ring.clusterIdOf('a'), id!);
+  const view = await readSnapshotView(opened, opened.ring.getClusterId('a'), id!);
   await stores.close();
   return view;
 }
@@ -55,7 +55,7 @@ describe('the list view of a snapshot', () => {
     const { stores } = buildConfigurationFromObject({ stores: { main: { url, identityFile } } });
     const pool = createStorePool({ stores });
     const opened = await pool.open('main', 'read');
-    const folder = opened.ring.clusterIdOf('a');
+    const folder = opened.ring.getClusterId('a');
     const views = await Promise.all(ids.map((id) => readSnapshotView(opened, folder, id)));
     const newest = new Map(views.map((view) => [view!.id, view!]));
     const latest = await resolveLatestView(opened, folder, { ids, newest });

@@ -30,8 +30,8 @@ const evidence = new WeakMap<SnapshotView, SnapshotEvidence>();
  */
 export function getSnapshotEvidence(view: SnapshotView): SnapshotEvidence {
   const { id, time, proof, insteadOf, alarms = [], endedKeys } = view;
-  const facts = endedKeys === true ? undefined : evidence.get(view);
-  return facts ?? { id, time, proof, insteadOf, alarms, isImport: false };
+  const snapshotEvidence = endedKeys === true ? undefined : evidence.get(view);
+  return snapshotEvidence ?? { id, time, proof, insteadOf, alarms, isImport: false };
 }
 
 const ROTATED_KEY_VERDICT = {
@@ -58,9 +58,9 @@ export async function readSnapshotView(
       : toSnapshotView(summary, config.name);
     const { source, revision, parent, copiedFrom, etcd, opaqueReason } = summary;
     const orderingFields = { source, revision, parent, copiedFrom, etcd, opaqueReason };
-    const facts = toSnapshotEvidence(summary);
-    if (fitsSizeLimit([fullView, orderingFields, facts])) {
-      evidence.set(fullView, facts);
+    const snapshotEvidence = toSnapshotEvidence(summary);
+    if (fitsSizeLimit([fullView, orderingFields, snapshotEvidence])) {
+      evidence.set(fullView, snapshotEvidence);
       orderingFieldsByView.set(fullView, orderingFields);
       return fullView;
     }
@@ -129,8 +129,8 @@ export async function resolveLatestView(
   };
   const latestSnapshot = await chooseLatestSnapshot({
     ids: ids.filter((id) => id < oldestIndexedId || (newest.has(id) && newest.get(id)?.endedKeys !== true)),
-    read: readOrderingFields,
-    now: () => store.storage.now().catch(() => new Date()),
+    readSnapshot: readOrderingFields,
+    readStoreClock: () => store.storage.now().catch(() => new Date()),
   });
   return (
     latestSnapshot &&

@@ -58,13 +58,13 @@ export type ScanReport = z.output<typeof scanReportSchema>;
  */
 export interface ScanCoordinator {
   /** Acquires or renews the lease. @returns whether this replica holds it */
-  acquire(store: string, forMs: number): Promise<boolean>;
+  acquireOrRenewLease(store: string, forMs: number): Promise<boolean>;
   /** Publishes the scan results, which expire after `forMs`. */
-  publish(state: StoreState, forMs: number): Promise<void>;
+  publishReport(state: StoreState, forMs: number): Promise<void>;
   /** The published results, or undefined if there are none in a known format. */
   readReport(store: string): Promise<ScanReport | undefined>;
   /** Releases the lease if this replica holds it, so that another can take over at once. */
-  release(store: string): Promise<void>;
+  releaseLease(store: string): Promise<void>;
 }
 
 export function createScanCoordinator({ client, prefix }: RedisHandle): ScanCoordinator {
@@ -72,7 +72,7 @@ export function createScanCoordinator({ client, prefix }: RedisHandle): ScanCoor
   const buildLeaseKey = (store: string): string => keys.schedule(prefix, `looks/${store}`);
   const reportKey = (store: string): string => keys.schedule(prefix, `seen/${store}`);
   return {
-    async acquire(store, forMs) {
+    async acquireOrRenewLease(store, forMs) {
       const leaseKey = buildLeaseKey(store);
       const isNewlyAcquired =
         (await orRedisError(client.set(leaseKey, instanceId, 'PX', forMs, 'NX'))) === 'OK';
@@ -80,7 +80,7 @@ export function createScanCoordinator({ client, prefix }: RedisHandle): ScanCoor
       if (!isNewlyAcquired && holdsLease) await orRedisError(client.pexpire(leaseKey, forMs));
       return holdsLease;
     },
-    async publish({ name, contents, checkedAt = new Date(), error, measures, endangeredBy }, forMs) {
+    async publishReport({ name, contents, checkedAt = new Date(), error, measures, endangeredBy }, forMs) {
       const report: z.input<typeof scanReportSchema> = {
         at: checkedAt,
         error,
@@ -102,7 +102,7 @@ export function createScanCoordinator({ client, prefix }: RedisHandle): ScanCoor
       const report = await orRedisError(client.get(reportKey(store)));
       return report === null ? undefined : scanReportSchema.safeParse(JSON.parse(report)).data;
     },
-    async release(store) {
+    async releaseLease(store) {
       if ((await orRedisError(client.get(buildLeaseKey(store)))) === instanceId)
         await orRedisError(client.del(buildLeaseKey(store)));
     },

@@ -15,9 +15,9 @@ const FOLDERS_AT_ONCE = 4;
 const READS_AT_ONCE = 8;
 
 interface StoreScan {
-  readonly found: ReadonlyMap<string, FolderScan>;
+  readonly folderScans: ReadonlyMap<string, FolderScan>;
   /** Folders without snapshots, each with its scan time if this scan covered it. */
-  readonly unfilled: readonly (readonly [folder: string, scanStartedAt: number | undefined])[];
+  readonly emptyFolders: readonly (readonly [folder: string, scanStartedAt: number | undefined])[];
 }
 
 /**
@@ -43,8 +43,8 @@ export async function scanStore(
   const scansByFolder = new Map([...before, ...scans]);
   const hasSnapshots = (folder: string): boolean => (scansByFolder.get(folder)?.ids.length ?? 0) > 0;
   return {
-    found: new Map(folders.filter(hasSnapshots).map((folder) => [folder, scansByFolder.get(folder)!])),
-    unfilled: folders
+    folderScans: new Map(folders.filter(hasSnapshots).map((folder) => [folder, scansByFolder.get(folder)!])),
+    emptyFolders: folders
       .filter((folder) => !hasSnapshots(folder))
       .map((folder) => [folder, scansByFolder.get(folder)?.scanStartedAt]),
   };
@@ -91,7 +91,7 @@ export async function tryIndexReportedSnapshot(
   folder: string,
   { snapshot, at }: Pick<RecentArrival, 'snapshot' | 'at'>,
   getCurrentScan: () => FolderScan | undefined,
-  saveScan: (look: FolderScan) => void,
+  saveScan: (scan: FolderScan) => void,
 ): Promise<boolean> {
   // Bypass the cache, which cannot show that the store has the record.
   const uncachedStore = { ...openedStore, store: { ...openedStore.store, cache: undefined } };
@@ -207,8 +207,12 @@ export function chooseFoldersToScan(
  * Whether a new snapshot is expected, judging by the interval between the last two. Scans for an overdue one
  * back off exponentially.
  */
-function isNewSnapshotExpected({ arrived }: FolderScanState, waitedMs: number, now: number): boolean {
-  const [previousArrivalMs, lastArrivalMs] = [...(arrived?.values() ?? [])]
+function isNewSnapshotExpected(
+  { arrived: arrivalTimes }: FolderScanState,
+  waitedMs: number,
+  now: number,
+): boolean {
+  const [previousArrivalMs, lastArrivalMs] = [...(arrivalTimes?.values() ?? [])]
     .slice(-2)
     .map((time) => time.getTime());
   if (previousArrivalMs === undefined || lastArrivalMs === undefined) return false;

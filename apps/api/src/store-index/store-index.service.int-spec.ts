@@ -107,19 +107,19 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     const streamed = (storeIndex: StoreIndexService): number[] =>
       Array.from(storeIndex.get('main')!.measures!.contents.values(), sumStreamedBytes);
     const first = start();
-    await first.storeIndex.measure('main', NEVER);
+    await first.storeIndex.measureAndCheckStore('main', NEVER);
     expect(streamed(first.storeIndex)).toEqual([ids.length * STREAMED]);
     await putRecords(store, 'a', hourly(2, ids.length));
     const second = start();
-    await second.storeIndex.measure('main', NEVER);
+    await second.storeIndex.measureAndCheckStore('main', NEVER);
     expect(streamed(second.storeIndex)).toEqual([(ids.length + 2) * STREAMED]);
     expect(reads(second.requests)).toBeLessThan(NEWEST_INDEXED + 10);
     // The first replica gets the new totals without rereading records.
-    await first.storeIndex.measure('main', NEVER);
+    await first.storeIndex.measureAndCheckStore('main', NEVER);
     expect(streamed(first.storeIndex)).toEqual([(ids.length + 2) * STREAMED]);
     await rm(await recordFor(ids[3]!));
     const third = start();
-    await third.storeIndex.measure('main', NEVER);
+    await third.storeIndex.measureAndCheckStore('main', NEVER);
     expect(streamed(third.storeIndex)).toEqual([(ids.length + 1) * STREAMED]);
   });
 
@@ -133,7 +133,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     await storeIndex.scan('main', NEVER);
     // Until the older records are read, the count is unknown.
     expect(known(storeIndex)).toMatchObject({ newestProven: undefined, snapshots: undefined });
-    await storeIndex.measure('main', NEVER);
+    await storeIndex.measureAndCheckStore('main', NEVER);
     expect(known(storeIndex)).toMatchObject({
       newestProven: { id: verifiedSnapshot },
       snapshots: NEWEST_INDEXED + 2,
@@ -155,11 +155,11 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     const unreadable = (): string[] =>
       [...storeIndex.get('main')!.contents.values()].flatMap(listUnreadableIds);
     await put(whole.map((bytes) => bytes.subarray(1)));
-    await storeIndex.measure('main', NEVER);
+    await storeIndex.measureAndCheckStore('main', NEVER);
     expect(unreadable()).toEqual(damaged);
     expect(known(storeIndex)).toMatchObject({ newest: { id: ids.at(-2) }, snapshots: ids.length - 2 });
     await put(whole);
-    await storeIndex.measure('main', NEVER);
+    await storeIndex.measureAndCheckStore('main', NEVER);
     expect(unreadable()).toEqual([]);
     expect(known(storeIndex)).toMatchObject({ newest: { id: ids.at(-1) }, snapshots: ids.length });
   });
@@ -183,7 +183,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
       newestProven: { ...[...held.newest.values()][0], id: counts.at(-1), cluster: 'a', proof: 'proven' },
     };
     await redis.client.hset(keys.schedule(redis.prefix, 'older/main'), folder, JSON.stringify(counted));
-    await storeIndex.measure('main', NEVER);
+    await storeIndex.measureAndCheckStore('main', NEVER);
     expect(known(storeIndex, 'mine')).toMatchObject({
       newestProven: { id: before.at(-1), cluster: 'mine' },
       snapshots: before.length + NEWEST_INDEXED,
@@ -210,7 +210,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     await one.storeIndex.scanCluster('main', 'a');
     const looks = createScanCoordinator(redis);
     for (const error of [{ code: 'storage.unreachable', message: 'It does not answer.' }, undefined]) {
-      await looks.publish({ ...one.storeIndex.get('main')!, error }, HOUR_MS);
+      await looks.publishReport({ ...one.storeIndex.get('main')!, error }, HOUR_MS);
       await two.storeIndex.adoptReplicaScan('main', (await looks.readReport('main'))!, NEVER);
     }
     expect(known(two.storeIndex).snapshots).toBe(2);
@@ -222,12 +222,12 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     await storeIndex.scan('main', NEVER);
     const [id] = await putRecords(store, 'c', hourly(1, 1));
     const before = requests.length;
-    await storeIndex.find('main', id!);
+    await storeIndex.searchAndIndexSnapshot('main', id!);
     expect(known(storeIndex, 'c')).toMatchObject({ newest: { id }, snapshots: 2 });
     expect(requests.slice(before).filter((each) => each === 'list')).toHaveLength(1);
     // Searches for missing snapshots are rate-limited.
     const asked = requests.length;
-    await storeIndex.find('main', id!.replace(/.$/, 'x'));
+    await storeIndex.searchAndIndexSnapshot('main', id!.replace(/.$/, 'x'));
     expect(requests).toHaveLength(asked);
   });
 
@@ -243,7 +243,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
       ...pool,
       async open(name, need) {
         const found = await pool.open(name, need);
-        const lifecycle = { rules: () => Promise.resolve(rules) };
+        const lifecycle = { readRules: () => Promise.resolve(rules) };
         return { ...found, storage: { ...found.storage, lifecycle } };
       },
     };
@@ -252,7 +252,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     for (const days of [undefined, 90, 90, 30]) {
       const each = { id: 'tidy', prefix: '', minBytes: 0, maxBytes: Infinity, does: 'delete' as const };
       rules = days === undefined ? [] : [{ ...each, afterDays: days }];
-      await storeIndex.measure('main', NEVER);
+      await storeIndex.measureAndCheckStore('main', NEVER);
       await emitLifecycleRuleWarning(redis, storeIndex.get('main')!);
       const events = await redis.client.xrange(keys.events(redis.prefix), '-', '+');
       reported.push(`${storeIndex.get('main')!.endangeredBy!.length} ${events.length}`);

@@ -41,7 +41,7 @@ export class StoreIndexService {
     return this.#states.get(name);
   }
 
-  all(): readonly StoreState[] {
+  listStoreStates(): readonly StoreState[] {
     return [...this.#states.values()];
   }
 
@@ -75,7 +75,7 @@ export class StoreIndexService {
     if (this.#states.get(name)?.scannedAt === undefined) await this.#scans.get(name);
     if (this.#states.get(name)?.scannedAt === undefined) return;
     const openedStore = await this.#boot.stores.open(name, 'read');
-    const folder = openedStore.ring.clusterIdOf(cluster);
+    const folder = openedStore.ring.getClusterId(cluster);
     const scan = await scanFolder(
       openedStore,
       folder,
@@ -92,7 +92,7 @@ export class StoreIndexService {
   /** Indexes one snapshot that a worker has reported, normally without a listing. */
   async addSnapshot(name: string, arrival: RecentArrival): Promise<void> {
     const openedStore = await this.#boot.stores.open(name, 'read');
-    const folder = openedStore.ring.clusterIdOf(arrival.cluster);
+    const folder = openedStore.ring.getClusterId(arrival.cluster);
     const getIndexedCluster = () => this.#states.get(name)!.contents.get(folder);
     const isAdded = await tryIndexReportedSnapshot(
       openedStore,
@@ -113,7 +113,7 @@ export class StoreIndexService {
    * Searches for a snapshot of an unknown cluster, at most every five seconds. It checks one object per
    * cluster, which is cheaper than listing.
    */
-  async find(name: string, snapshot: string): Promise<void> {
+  async searchAndIndexSnapshot(name: string, snapshot: string): Promise<void> {
     if (performance.now() - (this.#searchedAt.get(name) ?? -Infinity) < SEEK_AGAIN_MS) return;
     this.#searchedAt.set(name, performance.now());
     const { store, ring } = await this.#boot.stores.open(name, 'read');
@@ -185,7 +185,7 @@ export class StoreIndexService {
    *
    * @returns the snapshots that were newly found to be incomplete
    */
-  async measure(name: string, signal: AbortSignal): Promise<readonly SnapshotLocation[]> {
+  async measureAndCheckStore(name: string, signal: AbortSignal): Promise<readonly SnapshotLocation[]> {
     const openedStore = await this.#boot.stores.open(name, 'read');
     if (this.#states.get(name)!.scannedAt === undefined) await this.scan(name, signal);
     await this.#refreshOlderSnapshotSummaries(name, signal);
@@ -193,12 +193,12 @@ export class StoreIndexService {
       ...listNewestVerifiedOrImported(this.#states.get(name)!),
       ...listIncompleteSnapshots(this.#states.get(name)!.incomplete),
     ];
-    const { ids, ...measures } = await measureStore(openedStore, snapshotsToCheck, signal);
+    const { ids: idDigestsByFolder, ...measures } = await measureStore(openedStore, snapshotsToCheck, signal);
     const unreadableClusters = [...this.#states.get(name)!.contents].filter(
       ([, indexedCluster]) => listUnreadableIds(indexedCluster).length > 0,
     );
     const foldersToScan = [
-      ...this.#findChangedFolders(name, ids),
+      ...this.#findChangedFolders(name, idDigestsByFolder),
       ...unreadableClusters.map(([folder]) => folder),
     ];
     await this.#rescanFolders(name, [...new Set(foldersToScan)], signal);
@@ -211,8 +211,8 @@ export class StoreIndexService {
       measures: { ...measures, contents },
       incomplete: groupIdsByFolder(measures.incomplete),
     });
-    const rules = await findHarmfulRules(openedStore.storage, signal);
-    this.#update(name, { endangeredBy: rules?.filter(({ isFatal }) => isFatal) });
+    const harmfulLifecycleRules = await findHarmfulRules(openedStore.storage, signal);
+    this.#update(name, { endangeredBy: harmfulLifecycleRules?.filter(({ isFatal }) => isFatal) });
     return measures.incomplete.filter(({ folder, id }) => knownIncomplete.get(folder)?.has(id) !== true);
   }
 
@@ -230,7 +230,7 @@ export class StoreIndexService {
     try {
       const openedStore = await this.#boot.stores.open(name, 'read');
       const startedAt = performance.now();
-      const { found: folderScans, unfilled } = await scanStore(
+      const { folderScans, emptyFolders } = await scanStore(
         openedStore,
         this.#states.get(name)!.contents,
         choose,
@@ -240,7 +240,7 @@ export class StoreIndexService {
       this.#emptyFolders.set(
         name,
         new Map(
-          unfilled.map(([folder, scanStartedAt]) => [
+          emptyFolders.map(([folder, scanStartedAt]) => [
             folder,
             scanStartedAt ?? knownEmptyFolders?.get(folder) ?? startedAt,
           ]),

@@ -63,15 +63,15 @@ export function listUnreadableIds(indexedCluster: ClusterSnapshots): readonly st
 }
 
 /** The number of snapshots, without those known to be unreadable. */
-export function countReadable(indexedCluster: ClusterSnapshots): number {
+export function countReadableSnapshots(indexedCluster: ClusterSnapshots): number {
   return indexedCluster.ids.length - listUnreadableIds(indexedCluster).length;
 }
 
 /** The total size of the snapshot streams, in bytes. */
 export function sumStreamedBytes({ newest, older = NONE_OLDER }: ClusterSnapshots): number {
-  let { streamed } = older;
-  for (const { id, bytes } of newest.values()) if (id > older.last) streamed += bytes.stream;
-  return streamed;
+  let { streamed: streamedBytes } = older;
+  for (const { id, bytes } of newest.values()) if (id > older.last) streamedBytes += bytes.stream;
+  return streamedBytes;
 }
 
 const NONE_OLDER: OlderSnapshots = { last: '', streamed: 0, unreadable: [] };
@@ -179,7 +179,10 @@ export function withOlderSnapshots(
 
 /** The number of snapshots in a store, without those known to be unreadable. */
 export function countSnapshots(contents: StoreContents): number {
-  return [...contents.values()].reduce((sum, indexedCluster) => sum + countReadable(indexedCluster), 0);
+  return [...contents.values()].reduce(
+    (sum, indexedCluster) => sum + countReadableSnapshots(indexedCluster),
+    0,
+  );
 }
 
 export interface Newest {
@@ -245,7 +248,7 @@ export function findNewestClusterSnapshots(state: StoreState | undefined, cluste
     silentFollower: findings?.silentFollower,
     newestProven,
     restorable: restorableSnapshot,
-    snapshots: isRestorabilityKnown ? countReadable(indexedCluster) : undefined,
+    snapshots: isRestorabilityKnown ? countReadableSnapshots(indexedCluster) : undefined,
   };
 }
 
@@ -296,7 +299,7 @@ export function sumMeasuredStoreSizes(
   }
   for (const [folder, indexedCluster] of measures.contents) {
     if (!isCounted(folder)) continue;
-    sizes.snapshots += countReadable(indexedCluster);
+    sizes.snapshots += countReadableSnapshots(indexedCluster);
     sizes.streamed += sumStreamedBytes(indexedCluster);
   }
   return { ...sizes, asOf: measures.at.toISOString() };

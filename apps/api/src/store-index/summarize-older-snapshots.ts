@@ -73,13 +73,13 @@ async function extendSummary(
   const baseSummary = digestCoveredIds(coveredIds) === cachedSummary.digest ? cachedSummary : EMPTY_SUMMARY;
   const allOlderIds = listOlderIds(indexedCluster);
   const uncoveredIds = allOlderIds.slice(countBefore(allOlderIds, (id) => id <= baseSummary.last));
-  let { streamed, newestProven } = baseSummary;
+  let { streamed: streamedBytes, newestProven } = baseSummary;
   const unreadableIds: string[] = [];
   await mapConcurrently([...baseSummary.unreadable, ...uncoveredIds], READS_AT_ONCE, async (id) => {
     signal.throwIfAborted();
     const view = await readSnapshotView(openedStore, folder, id);
     if (view === undefined) unreadableIds.push(id);
-    else streamed += view.bytes.stream;
+    else streamedBytes += view.bytes.stream;
     if (view?.proof === 'proven' && id > (newestProven?.id ?? '')) newestProven = view;
   });
   const lastId = uncoveredIds.at(-1);
@@ -87,7 +87,12 @@ async function extendSummary(
     lastId === undefined
       ? { last: baseSummary.last, digest: baseSummary.digest }
       : { last: lastId, digest: digestCoveredIds(allOlderIds) };
-  return { ...coverage, streamed, unreadable: unreadableIds.sort(), ...(newestProven && { newestProven }) };
+  return {
+    ...coverage,
+    streamed: streamedBytes,
+    unreadable: unreadableIds.sort(),
+    ...(newestProven && { newestProven }),
+  };
 }
 
 function parseCachedSummary(text: string | null): CachedSummary {

@@ -9,7 +9,7 @@ import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import {
   type StoreState,
-  countReadable,
+  countReadableSnapshots,
   sumMeasuredStoreSizes,
   listUnreadableIds,
 } from '../store-index/store-state.ts';
@@ -28,7 +28,11 @@ export class StoresService {
   async list(caller: Principal, query: PageRequest): Promise<Page<StoreView>> {
     if (caller.clusters !== undefined) await this.clusterAccess.listAll();
     const getStoreName = (state: StoreState): string => state.name;
-    const page = paginate([...this.storeIndex.all()].sort(compareByKey(getStoreName)), getStoreName, query);
+    const page = paginate(
+      [...this.storeIndex.listStoreStates()].sort(compareByKey(getStoreName)),
+      getStoreName,
+      query,
+    );
     return {
       ...page,
       items: await Promise.all(page.items.map((state) => this.#describeStore(caller, state))),
@@ -89,7 +93,10 @@ export class StoresService {
         .map(({ labels, rules }) => ({ labels, rules: describeRetentionRules(rules) })),
       lock: state.lock && { ...state.lock },
       clusters: visibleClusters.length,
-      snapshots: visibleClusters.reduce((sum, [, indexedCluster]) => sum + countReadable(indexedCluster), 0),
+      snapshots: visibleClusters.reduce(
+        (sum, [, indexedCluster]) => sum + countReadableSnapshots(indexedCluster),
+        0,
+      ),
       unreadable: seesAllClusters
         ? visibleClusters.reduce(
             (sum, [, indexedCluster]) => sum + listUnreadableIds(indexedCluster).length,
@@ -127,5 +134,5 @@ function toReachability({ checkedAt, error }: StoreState): StoreView['state'] {
 }
 
 function hasOwnerKey({ stores }: Pick<Boot, 'stores'>, name: string): boolean {
-  return stores.can(name, 'decrypt');
+  return stores.hasKeyFor(name, 'decrypt');
 }

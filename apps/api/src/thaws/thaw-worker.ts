@@ -9,7 +9,7 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { clusterById, isSameMac, type KeyRing, computeMac } from '@etcd-kloset/kloset';
 import { type Boot, PlatformError } from '@etcd-kloset/platform';
-import { listChunksToRead, planThaw, thaw } from '@etcd-kloset/restore';
+import { listChunksToRead, planThaw, requestThawForPlan } from '@etcd-kloset/restore';
 import { DelayedError, type Job, type Worker } from 'bullmq';
 import { startWorker } from '../queues/queues.ts';
 
@@ -17,33 +17,42 @@ const SHORTEST_PAUSE_MS = 2000;
 const LONGEST_PAUSE_MS = 10 * 60_000;
 
 /** Starts the worker that requests chunks from cold storage and polls until all are readable. */
-export function openThawWorker(boot: Boot, redis: RedisHandle): Worker {
+export function startThawWorker(boot: Boot, redis: RedisHandle): Worker {
   const { worker } = startWorker<typeof THAWS_QUEUE, ThawResult>(
     boot,
     redis,
     THAWS_QUEUE,
-    (job, token, signal) => pollThaw(boot, redis, job, token, signal),
+    (job, token, signal) => requestAndPollThaw(boot, redis, job, token, signal),
   );
   worker.on('failed', (job) => void emitThawFailed(redis, boot.log, job));
   return worker as Worker;
 }
 
 /** One idempotent polling step. Between steps the job is delayed, so any replica can take the next one. */
-async function pollThaw(
+async function requestAndPollThaw(
   { stores }: Pick<Boot, 'stores'>,
   redis: RedisHandle,
   job: Job<ThawJob, ThawResult>,
   token: string,
   signal: AbortSignal,
 ): Promise<ThawResult> {
-  const { store: name, cluster: clusterName, folder, snapshot, tier, days, requestedAt, asked } = job.data;
+  const {
+    store: name,
+    cluster: clusterName,
+    folder,
+    snapshot,
+    tier,
+    days,
+    requestedAt,
+    asked: wasThawRequested,
+  } = job.data;
   const { store, ring, storage } = await stores.open(name, 'read');
   const cluster = clusterById(store, ring, folder);
   const neededChunks = await listChunksToRead(cluster, snapshot);
   const initialPlan = await planThaw(cluster, neededChunks, { signal });
   if (isAuthenticThaw(ring, job.data)) {
-    await thaw(storage, initialPlan, { tier, days }, { signal, again: asked });
-    if (asked !== true) await markThawRequested(redis, job);
+    await requestThawForPlan(storage, initialPlan, { tier, days }, { signal, again: wasThawRequested });
+    if (wasThawRequested !== true) await markThawRequested(redis, job);
   } else if (initialPlan.frozen.objects > 0) throw unauthenticatedThawError(job.data);
   const { hot, frozen, thawing, thawed } = await planThaw(cluster, neededChunks, { signal });
   if (frozen.objects + thawing.objects > 0) {
@@ -135,9 +144,9 @@ export function signThawJob<Job extends ThawRequest>(
 
 /** @throws KlosetStoreError `key.epoch` */
 function isAuthenticThaw(ring: KeyRing, job: ThawJob, now = Date.now()): boolean {
-  const { authentic, requestedAt } = job;
-  if (authentic === undefined || now - Date.parse(requestedAt) > MAX_SIGNED_JOB_AGE_MS) return false;
-  return isSameMac(authentic.mac, computeThawMac(ring, authentic.epoch, job));
+  const { authentic: jobSignature, requestedAt } = job;
+  if (jobSignature === undefined || now - Date.parse(requestedAt) > MAX_SIGNED_JOB_AGE_MS) return false;
+  return isSameMac(jobSignature.mac, computeThawMac(ring, jobSignature.epoch, job));
 }
 
 function computeThawMac(

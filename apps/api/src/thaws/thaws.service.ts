@@ -86,17 +86,21 @@ async function buildThawView(
     absent: absent.length,
     days,
     tiers: THAW_TIERS.map((tier) => {
-      const { refusedBy, requests, bytes, usual, cost } = estimateThaw(
-        plan,
-        { tier, days },
-        getDefaultPriceList(url),
-      );
+      const {
+        refusedBy,
+        requests,
+        bytes,
+        usual: typicalDuration,
+        cost,
+      } = estimateThaw(plan, { tier, days }, getDefaultPriceList(url));
       return {
         tier,
         possible: refusedBy.length === 0,
         requests,
         bytes,
-        ...(usual === undefined ? {} : { usualMs: { least: usual.leastMs, most: usual.mostMs } }),
+        ...(typicalDuration === undefined
+          ? {}
+          : { usualMs: { least: typicalDuration.leastMs, most: typicalDuration.mostMs } }),
         ...(cost === undefined ? {} : { cost }),
       };
     }),

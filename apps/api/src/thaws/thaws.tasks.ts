@@ -1,11 +1,11 @@
 import { Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
-import { openThawWorker } from './thaw-worker.ts';
+import { startThawWorker } from './thaw-worker.ts';
 
 /** Processes the `thaws` queue. */
 @Injectable()
 export class ThawTasks extends BackgroundService {
   protected start(): BackgroundTask[] {
-    return [this.drainOnStop(openThawWorker(this.boot, this.boot.redis))];
+    return [this.drainOnStop(startThawWorker(this.boot, this.boot.redis))];
   }
 }

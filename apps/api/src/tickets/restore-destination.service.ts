@@ -34,7 +34,7 @@ export class RestoreDestinationService {
   /** Returns undefined if the cluster is not registered, or the caller may not see it. */
   async find(caller: Principal, name: string | undefined): Promise<RegisteredCluster | undefined> {
     try {
-      return name === undefined ? undefined : await this.clusterAccess.requireFromStore(caller, name);
+      return name === undefined ? undefined : await this.clusterAccess.requireClusterFromStore(caller, name);
     } catch (error) {
       if (error instanceof PlatformError && error.code === 'cluster.unknown') return undefined;
       throw error;
@@ -42,25 +42,25 @@ export class RestoreDestinationService {
   }
 
   /** Gathers the evidence about the destination's users. @param backups the store and the cluster that have its backups */
-  async readUsers(
+  async gatherAuthEvidence(
     backups: Pick<FoundSnapshot, 'cluster' | 'store'>,
     destination: RegisteredCluster | undefined,
     users: UsersChoice,
     signal: AbortSignal,
   ): Promise<AuthenticationRequest> {
     const timeouts = { dialTimeoutMs: CALL_TIMEOUT_MS, commandTimeoutMs: CALL_TIMEOUT_MS };
-    const readLive = (connection: EtcdConnection): Promise<LiveAuthState> =>
+    const queryLiveAuthState = (connection: EtcdConnection): Promise<LiveAuthState> =>
       readLiveAuthState({ ...connection, ...timeouts, signal });
     const liveAuthState =
       destination === undefined
         ? UNKNOWN
-        : await this.#queryLiveCluster(destination, readLive, () => UNKNOWN);
+        : await this.#queryLiveCluster(destination, queryLiveAuthState, () => UNKNOWN);
     const { store, ring } = await this.boot.stores.open(backups.store, 'decrypt');
     return { users, live: liveAuthState, destination: clusterByName(store, ring, backups.cluster) };
   }
 
   /** @returns the counts, or why they are unknown */
-  compareKeys(
+  countChangesAgainstLive(
     snapshot: OpenedSnapshot,
     destination: RegisteredCluster,
     prefix: string,

@@ -28,16 +28,19 @@ export class RestorePlanService {
     query: InputOf<typeof routes.readRestorePlan>['query'],
     signal: AbortSignal,
   ): Promise<routes.RestorePlanView> {
-    const { cluster, store } = await this.access.find(caller, reference, query);
+    const { cluster, store } = await this.access.findAccessibleSnapshot(caller, reference, query);
     const request = { ...query, cluster, store, snapshot: reference };
     const point = await this.restorePoints
-      .select(withoutClusterLimit(caller), request, {}, signal)
+      .selectForRestore(withoutClusterLimit(caller), request, {}, signal)
       .catch(async (error: unknown) => {
         throw (await this.#rewriteDataLossAdvice(error, request)) ?? error;
       });
     const { base } = point;
     // Check access to the base snapshot too, because a time may resolve to an older snapshot with different labels.
-    const foundSnapshot = await this.access.find(caller, base.summary.id, { cluster, store });
+    const foundSnapshot = await this.access.findAccessibleSnapshot(caller, base.summary.id, {
+      cluster,
+      store,
+    });
     // This fails if the API has no owner key.
     await this.boot.stores.open(store, 'decrypt');
     const destination = await this.destinations.find(caller, query.into);
@@ -50,7 +53,7 @@ export class RestorePlanService {
         cluster: destination?.name ?? foundSnapshot.cluster,
         store: destination?.store ?? foundSnapshot.store,
       };
-      const choices = {
+      const restoreOptions = {
         prefix: prefix === undefined ? undefined : Buffer.from(prefix),
         markCompacted: query.bump === 'kubernetes' ? undefined : true,
         seenRevision: query.aboveRevision,
@@ -58,17 +61,22 @@ export class RestorePlanService {
         hasOwnUsers: (prefix === undefined ? query.users : into) !== undefined,
         authentication:
           prefix === undefined
-            ? await this.destinations.readUsers(destinationBackupScope, destination, users, signal)
+            ? await this.destinations.gatherAuthEvidence(destinationBackupScope, destination, users, signal)
             : undefined,
       };
-      const plan = await planRestore(point, choices, signal);
+      const plan = await planRestore(point, restoreOptions, signal);
       const file = await streamOpenedSnapshot(() => Promise.resolve(plan.snapshot), signal);
       await file.close();
 
-      const changes =
+      const prefixChanges =
         prefix === undefined || destination === undefined
           ? undefined
-          : await this.destinations.compareKeys(await point.openState(), destination, prefix, signal);
+          : await this.destinations.countChangesAgainstLive(
+              await point.openState(),
+              destination,
+              prefix,
+              signal,
+            );
       const { newerWrite } = plan;
       return {
         cluster,
@@ -79,7 +87,7 @@ export class RestorePlanService {
         revision: plan.revision ?? getRevisionRange(base.summary).to,
         authentication:
           plan.authentication && describeAuthentication(plan.authentication, destinationBackupScope),
-        changes: typeof changes === 'object' ? changes : undefined,
+        changes: typeof prefixChanges === 'object' ? prefixChanges : undefined,
         writtenAt: plan.time?.toISOString(),
         verification: plan.verification.status,
         newerChanges: newerWrite && { revision: newerWrite.revision, time: newerWrite.time.toISOString() },
@@ -88,7 +96,7 @@ export class RestorePlanService {
         warnings: [
           ...plan.warnings,
           ...coldStorageWarnings,
-          ...(typeof changes === 'string' ? [changes] : []),
+          ...(typeof prefixChanges === 'string' ? [prefixChanges] : []),
         ],
         notes: [...plan.notes],
       };

@@ -5,7 +5,7 @@ import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/restore-tickets.ts';
 import type { RestorePlanView, TicketView } from '../contract/routes/restore-tickets.ts';
 import { type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
-import { abortOnClose } from '../http/stream-response.ts';
+import { createCloseSignal } from '../http/stream-response.ts';
 import { RestorePlanService } from './restore-plan.service.ts';
 import { TicketsService } from './tickets.service.ts';
 
@@ -20,7 +20,7 @@ export class TicketsController {
     @Caller() caller: Principal,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<RestorePlanView>> {
-    return okResponse(await this.plans.plan(caller, params.snapshot, query, abortOnClose(response)));
+    return okResponse(await this.plans.plan(caller, params.snapshot, query, createCloseSignal(response)));
   }
 
   @Operation(routes.createTicket)
@@ -37,6 +37,6 @@ export class TicketsController {
     @Req() request: Request,
     @Res() response: Response,
   ): Promise<void> {
-    await this.tickets.redeem(headers['x-kloset-ticket'] ?? '', request, response);
+    await this.tickets.redeemAndSendSnapshot(headers['x-kloset-ticket'] ?? '', request, response);
   }
 }

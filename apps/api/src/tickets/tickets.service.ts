@@ -1,7 +1,7 @@
 import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { BOOT, type Boot, PlatformError, type Principal } from '@etcd-kloset/platform';
-import { openSnapshot, requireUnambiguousLatest, withUsersOf } from '@etcd-kloset/restore';
+import { openSnapshot, requireUnambiguousLatest, withAuthFromSnapshot } from '@etcd-kloset/restore';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Request, type Response } from 'express';
 import { createTokenCipher, type Tokens } from '../auth/encrypted-tokens.ts';
@@ -45,7 +45,7 @@ export class TicketsService {
     reference: string,
     { revision, prefix, purpose, approvedBy, usersFrom, ...scope }: InputOf<typeof createTicket>['body'],
   ): Promise<TicketView> {
-    const foundSnapshot = await this.access.find(caller, reference, scope);
+    const foundSnapshot = await this.access.findAccessibleSnapshot(caller, reference, scope);
     if (reference === LATEST) {
       const openedStore = await this.#stores.open(foundSnapshot.store, 'read');
       await requireUnambiguousLatest(
@@ -54,37 +54,43 @@ export class TicketsService {
     }
     const { cluster, store, id: snapshot } = foundSnapshot;
     const content: TicketContent = { requestedBy: caller.name, cluster, store, snapshot, revision, prefix };
-    const users =
+    const usersSource =
       typeof usersFrom === 'object'
-        ? await this.access.find(caller, usersFrom.snapshot, usersFrom)
+        ? await this.access.findAccessibleSnapshot(caller, usersFrom.snapshot, usersFrom)
         : usersFrom;
     await this.redisMonitor.runIfAvailable(() =>
       emitEvent(this.redis, 'ticket.issued', { ...content, purpose, approvedBy }),
     );
     const expiresAt = Date.now() + TICKET_LIFETIME_MINUTES * 60_000;
     return {
-      ticket: await this.#tokens.encrypt({ ...content, users }, expiresAt),
+      ticket: await this.#tokens.encrypt({ ...content, users: usersSource }, expiresAt),
       expiresAt: new Date(expiresAt).toISOString(),
     };
   }
 
   /** Sends the ticket's restore point. A download that has started continues after the ticket expires. */
-  async redeem(ticket: string, request: Request, response: Response): Promise<void> {
-    const content = (await this.#tokens.open(ticket)) as TicketContent | undefined;
+  async redeemAndSendSnapshot(ticket: string, request: Request, response: Response): Promise<void> {
+    const content = (await this.#tokens.decrypt(ticket)) as TicketContent | undefined;
     if (content === undefined) {
       throw new PlatformError('auth.unauthenticated', 'The ticket is missing, invalid or expired.', {
         advice:
           'Send a new ticket in the header X-Kloset-Ticket. API replicas accept each other’s tickets only if definitions.signingKeyFile is set.',
       });
     }
-    const { requestedBy, cluster, store, snapshot, revision, prefix, users } = content;
+    const { requestedBy, cluster, store, snapshot, revision, prefix, users: usersSource } = content;
     const holder: Principal = { name: requestedBy, role: 'operator', clusters: undefined };
     const query = { cluster, store, revision, prefix, base64: false };
     const replaceUsers =
-      users &&
+      usersSource &&
       (async (baseSnapshot: OpenedSnapshot) =>
-        withUsersOf(baseSnapshot, await this.#openUsersSourceSnapshot(users)));
-    await this.downloads.send(holder, snapshot, { ...query, transform: replaceUsers }, request, response);
+        withAuthFromSnapshot(baseSnapshot, await this.#openUsersSourceSnapshot(usersSource)));
+    await this.downloads.sendSnapshotFile(
+      holder,
+      snapshot,
+      { ...query, transform: replaceUsers },
+      request,
+      response,
+    );
   }
 
   async #openUsersSourceSnapshot(source: FoundSnapshot | 'none'): Promise<OpenedSnapshot | undefined> {

@@ -17,17 +17,17 @@ export async function configureQueueRateLimit(
   queue: WebhookJobQueue,
   { format }: Pick<WebhookConfig, 'format'>,
 ): Promise<void> {
-  const changes =
+  const pendingUpdates =
     format === 'cloudevents'
       ? [queue.removeGlobalConcurrency(), queue.removeGlobalRateLimit()]
       : [queue.setGlobalConcurrency(1), queue.setGlobalRateLimit(1, 1000)];
-  await orRedisError(Promise.all(changes));
+  await orRedisError(Promise.all(pendingUpdates));
 }
 
 /** Queues a dead letter for delivery again. @throws JobsError `webhook.no-dead-letter` */
 export async function requeueDeadLetter(webhooks: WebhookQueues, id: string): Promise<void> {
   const queueName = webhookQueue(id.slice(0, id.lastIndexOf('.')));
-  const queue = (await webhooks.all()).find(({ name }) => name === queueName);
+  const queue = (await webhooks.openAll()).find(({ name }) => name === queueName);
   // A dead letter from an earlier version is in the shared queue.
   const isDeadLetter = queue !== undefined && (await orRedisError(queue.getJobState(id))) === 'failed';
   await retryDeadLetter(isDeadLetter ? queue : webhooks.shared, id);
@@ -46,19 +46,19 @@ export function startWebhookQueueCleanup(
   redis: RedisHandle,
   queues: WebhookQueues,
 ): Background {
-  let isFirst = true;
+  let isFirstRound = true;
   return startBackgroundLoop({ name: 'webhook queues', log, everyMs: HOUR_MS }, async (signal) => {
     const names = config.webhooks.map(({ name }) => name);
     await unlessAborted(markWebhooksAsConfigured(redis, names), signal);
     // Skip the first round: after a day-long outage, other replicas may not have registered their webhooks
     // yet.
-    if (!isFirst) {
+    if (!isFirstRound) {
       for (const webhook of await unlessAborted(removeUnregisteredQueues(redis, queues), signal))
         log.info('Deleted the queue of a webhook that has been missing from the configuration for a day.', {
           webhook,
         });
     }
-    isFirst = false;
+    isFirstRound = false;
   });
 }
 
@@ -74,12 +74,12 @@ export async function markWebhooksAsConfigured(
 /** Removes the queues of webhooks that no replica has registered for a day. @returns their names */
 export async function removeUnregisteredQueues(
   { client, prefix }: RedisHandle,
-  queues: Pick<WebhookQueues, 'of'>,
+  queues: Pick<WebhookQueues, 'getOrOpen'>,
 ): Promise<string[]> {
   const cutoffMs = Date.now() - UNUSED_QUEUE_GRACE_MS;
   const expiredWebhooks = await orRedisError(client.zrangebyscore(keys.webhooks(prefix), '-inf', cutoffMs));
   for (const name of expiredWebhooks) {
-    await orRedisError(queues.of(name).obliterate({ force: true }));
+    await orRedisError(queues.getOrOpen(name).obliterate({ force: true }));
     await orRedisError(client.zrem(keys.webhooks(prefix), name));
   }
   return expiredWebhooks;

@@ -51,7 +51,7 @@ type Processor = JobProcessor<Name, unknown>;
 
 interface OpenWorker {
   readonly worker: Worker;
-  readonly unwatch: () => void;
+  readonly removeLivenessCheck: () => void;
   /** When the worker's queue last had work. */
   busyAt: number;
 }
@@ -60,7 +60,7 @@ interface OpenWorker {
  * Delivers events to webhooks. An event that fails every attempt becomes a dead letter. Each webhook has its
  * own queue and worker, so an unresponsive receiver does not delay the others.
  */
-export function openWebhookWorkers(
+export function startWebhookWorkers(
   boot: Boot,
   redis: RedisHandle,
   queues: WebhookQueues,
@@ -82,9 +82,9 @@ export function openWebhookWorkers(
 
   function startQueueWorker(queue: string): void {
     if (isStopped || openWorkers.has(queue)) return;
-    const process = buildProcessors().get(queue);
-    if (process === undefined) return;
-    const { worker, unwatch } = startWorker(boot, redis, queue as Name, process);
+    const processor = buildProcessors().get(queue);
+    if (processor === undefined) return;
+    const { worker, removeLivenessCheck } = startWorker(boot, redis, queue as Name, processor);
     worker.on('failed', (job, error) => {
       // A job without `finishedOn` will be retried.
       if (job?.finishedOn === undefined) return;
@@ -95,13 +95,13 @@ export function openWebhookWorkers(
         );
       });
     });
-    openWorkers.set(queue, { worker: worker as Worker, unwatch, busyAt: performance.now() });
+    openWorkers.set(queue, { worker: worker as Worker, removeLivenessCheck, busyAt: performance.now() });
   }
 
-  function stopQueueWorker(queue: string, { worker, unwatch }: OpenWorker): void {
+  function stopQueueWorker(queue: string, { worker, removeLivenessCheck }: OpenWorker): void {
     // Remove the entry first, so that new events start a new worker while this one drains.
     openWorkers.delete(queue);
-    unwatch();
+    removeLivenessCheck();
     const drain = drainWorker(worker, config.limits.drain).finally(() => drainingWorkers.delete(drain));
     drainingWorkers.add(drain);
   }
@@ -137,7 +137,7 @@ export function openWebhookWorkers(
 function createLegacyQueueProcessor(redis: RedisHandle, queues: WebhookQueues): Processor {
   return async ({ data: { webhook, event } }) => {
     await redis.client.zadd(keys.webhooks(redis.prefix), 'NX', Date.now(), webhook);
-    await queueWebhook(queues.of(webhook), webhook, event);
+    await queueWebhook(queues.getOrOpen(webhook), webhook, event);
   };
 }
 
@@ -147,7 +147,7 @@ function createDeliveryProcessor(
   redis: RedisHandle,
   queues: WebhookQueues,
 ): Processor {
-  const deliveries = new DeliveryLog(redis);
+  const deliveryLog = new DeliveryLog(redis);
   let isFailing = false;
   return async (job, _token, signal) => {
     const webhook = config.webhooks.find((each) => each.name === name);
@@ -155,7 +155,7 @@ function createDeliveryProcessor(
     if (isFailing && isExpiredBeforeFirstAttempt(job)) throw expiredError(webhook);
     const channel = new Channel(requireChannelSettings(config, name));
     try {
-      await deliveries.runAndRecord(name, () => channel.sendEvent(job.data.event, signal), signal);
+      await deliveryLog.runAndRecord(name, () => channel.sendEvent(job.data.event, signal), signal);
       isFailing = false;
       return 'delivered';
     } catch (error) {
@@ -163,7 +163,7 @@ function createDeliveryProcessor(
       const pauseMs = isKlosetError(error) ? error.context['retryAfterMs'] : undefined;
       // The rate limits of providers apply to the whole channel, not to one message.
       if (typeof pauseMs === 'number' && pauseMs > 0 && webhook.format !== 'cloudevents')
-        await queues.of(name).rateLimit(pauseMs);
+        await queues.getOrOpen(name).rateLimit(pauseMs);
       throw error;
     }
   };
@@ -209,7 +209,7 @@ const GROUP = 'webhooks';
  *
  * It also runs without webhooks, so that a webhook that is added later does not receive old events.
  */
-export function forwardToWebhooks(
+export function startWebhookForwarder(
   { config, log, redis }: Pick<Boot, 'config' | 'log' | 'redis'>,
   queues: Queues,
   workers: Pick<WebhookWorkers, 'wake'>,
@@ -231,9 +231,9 @@ export function forwardToWebhooks(
               !(await matchesClusterSelector(webhook, event.data, clusterAccess))
             )
               return;
-            const queue = queues.webhooks.of(webhook.name);
+            const queue = queues.webhooks.getOrOpen(webhook.name);
             await configureQueueRateLimit(queue, webhook);
-            await queueWebhook(queue, webhook.name, fileNames.hide(event));
+            await queueWebhook(queue, webhook.name, fileNames.redact(event));
             workers.wake(webhook.name);
           }),
         ]);

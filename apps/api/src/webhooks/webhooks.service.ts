@@ -62,15 +62,15 @@ export class WebhooksService {
   }
 
   #countUndeliveredIncidents({ name }: WebhookConfig): number {
-    const state = ProblemMonitor.of(this.boot).state.current;
-    if (state?.list === undefined) return 0;
-    const labels = new Map(
+    const notifierState = ProblemMonitor.getOrCreate(this.boot).state.current;
+    if (notifierState?.list === undefined) return 0;
+    const labelsByCluster = new Map(
       this.clusterAccess.listLastKnown().map((cluster) => [cluster.name, cluster.labels]),
     );
     return countUndelivered(
-      { list: state.list, labels },
+      { list: notifierState.list, labels: labelsByCluster },
       requireChannelSettings(this.boot.config, name),
-      state,
+      notifierState,
     );
   }
 
@@ -101,7 +101,7 @@ async function describeWebhook(
   undeliveredIncidents: number,
 ): Promise<WebhookView> {
   const { name, format, events, clusters } = webhook;
-  const queue = webhooks.of(name);
+  const queue = webhooks.getOrOpen(name);
   return {
     name,
     format,
@@ -110,7 +110,7 @@ async function describeWebhook(
     server: readRedactedUrl(webhook),
     pending: undeliveredIncidents + (await queue.getJobCountByTypes('waiting', 'active', 'delayed')),
     deadLetters: await queue.getFailedCount(),
-    ...(await new DeliveryLog(redis).status(name)),
+    ...(await new DeliveryLog(redis).readStatus(name)),
   };
 }
 
@@ -134,11 +134,16 @@ async function listDeadLetters(
 ): Promise<Page<DeadLetterView>> {
   const items: DeadLetterView[] = [];
   const cursorPosition = decodeCursor(cursor, position);
-  for await (const batch of iterateFinishedJobs(redis, await webhooks.all(), ['failed'], cursorPosition)) {
+  for await (const batch of iterateFinishedJobs(
+    redis,
+    await webhooks.openAll(),
+    ['failed'],
+    cursorPosition,
+  )) {
     for (const { at, id, queue } of batch) {
-      const letter = describeDeadLetter(await queue.getJob(id));
-      if (letter === undefined) continue;
-      items.push(letter);
+      const deadLetter = describeDeadLetter(await queue.getJob(id));
+      if (deadLetter === undefined) continue;
+      items.push(deadLetter);
       if (items.length === limit) return { items, next: encodeCursor({ at, id }) };
     }
   }

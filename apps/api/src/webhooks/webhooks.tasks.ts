@@ -8,7 +8,7 @@ import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { DeliveryLog } from '../problems/delivery-log.ts';
 import { startWebhookQueueCleanup } from './queue-upkeep.ts';
-import { forwardToWebhooks, openWebhookWorkers } from './webhook-workers.ts';
+import { startWebhookForwarder, startWebhookWorkers } from './webhook-workers.ts';
 
 /** Delivers events to webhooks. */
 @Injectable()
@@ -21,11 +21,11 @@ export class WebhookTasks extends BackgroundService {
 
   protected start(): BackgroundTask[] {
     const { boot, backgroundQueues: queues } = this;
-    const workers = openWebhookWorkers(boot, boot.redis, queues.webhooks);
+    const workers = startWebhookWorkers(boot, boot.redis, queues.webhooks);
     return [
       workers,
       startWebhookQueueCleanup(boot, boot.redis, this.backgroundQueues.webhooks),
-      forwardToWebhooks(boot, queues, workers, this.clusterAccess, this.fileNames),
+      startWebhookForwarder(boot, queues, workers, this.clusterAccess, this.fileNames),
       boot.metrics.webhookFailing.observe(() =>
         Promise.all(boot.config.webhooks.map(({ name }) => this.#readFailingGauge(name))),
       ),
@@ -34,7 +34,7 @@ export class WebhookTasks extends BackgroundService {
 
   async #readFailingGauge(webhook: string): Promise<{ value: number; labels: { webhook: string } }> {
     const { error } = await this.redisMonitor.runIfAvailable(() =>
-      new DeliveryLog(this.redis).status(webhook),
+      new DeliveryLog(this.redis).readStatus(webhook),
     );
     return { value: Number(error !== undefined), labels: { webhook } };
   }

@@ -104,7 +104,7 @@ export class ChunkWorkerFixture {
   /** Adds a backup job and stages one plain chunk for it. */
   async stagePlainChunk(): Promise<SealJob> {
     const { owner } = this.parts;
-    const cluster = owner.clusterIdOf('prod');
+    const cluster = owner.getClusterId('prod');
     const chunk = { backup: randomUUID(), attempt: randomUUID(), sequence: 0 };
     await this.backups.add(
       'backup',
@@ -121,7 +121,7 @@ export class ChunkWorkerFixture {
     );
     const target = buildEncryptionTarget({ ring: owner, id: cluster });
     const packing = new WorkerThreads(1);
-    const bytes = await packing.packChunk({
+    const bytes = await packing.packChunkForStaging({
       chunk: {
         kind: 'blocks',
         spool: this.#spool,

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { createHostOperations, serveAgent } from '@etcd-kloset/recover';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type agentOptions } from '../commands/recover.ts';
-import { errorDocument } from '../output/failure.ts';
+import { toErrorDocument } from '../output/failure.ts';
 import { createSetupOperations } from '../setup/host-operations.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -25,7 +25,7 @@ async function serveOperations(
     files: { root: path.resolve(options.hostRoot ?? '/') },
     input: process.stdin,
     output: process.stdout,
-    describeFailure: errorDocument,
+    describeFailure: toErrorDocument,
     signal,
   });
   // Exit explicitly, because a half-open connection would keep standard input open, which would keep this process

@@ -19,11 +19,11 @@ function reported(fields: Partial<SnapshotSummary>, isProofRequired = false) {
     progress: () => undefined,
     answer: (document) => messages.documents.push(document),
     done: (document) => messages.documents.push(document),
-    list: () => Promise.resolve(0),
-    pieces: () => Promise.resolve(),
-    data: () => Promise.resolve(),
+    printList: () => Promise.resolve(0),
+    printFormattedPieces: () => Promise.resolve(),
+    printUserData: () => Promise.resolve(),
     adviseOnFailure: () => undefined,
-    end: () => undefined,
+    endProgress: () => undefined,
   };
   const summary = {
     id: 'a',

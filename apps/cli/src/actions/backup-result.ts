@@ -1,5 +1,5 @@
 import { type TimedStage } from '@etcd-kloset/snapshot-io';
-import { encryptionNotes } from '@etcd-kloset/restore';
+import { listEncryptionKeyNotes } from '@etcd-kloset/restore';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type ExitCode } from '../commands/command.ts';
 import { toSnapshotDocument } from '../output/snapshot-json.ts';
@@ -72,7 +72,7 @@ export function requirePresetForAttachRoot(options: {
 export function noteKubernetesEncryption(summary: SnapshotSummary, report: Report): void {
   const advice =
     summary.attachments.length > 0 ? '' : ' (--attach-preset or --attach stores it with the snapshot)';
-  for (const note of encryptionNotes(summary)) report.note(`${note}${advice}`);
+  for (const note of listEncryptionKeyNotes(summary)) report.note(`${note}${advice}`);
 }
 
 /** @throws UsageError when a label is given twice with different values */

@@ -7,7 +7,7 @@ import { type Action, type Invocation } from '../commands/command.ts';
 import { type followOptions } from '../commands/follow.ts';
 import { delayOptimizingCompiler } from '../gc-tuning.ts';
 import { requireClusterName } from '../store/cluster-name.ts';
-import { etcdConnection } from '../store/etcd-connection.ts';
+import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
 import { withStorePromiseForBackup } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import {
@@ -31,7 +31,7 @@ export const backup: Action<typeof backupOptions> = async (invocation) => {
   }
   delayOptimizingCompiler();
   const stageTimer = createStageTimer();
-  const connection = await etcdConnection(invocation);
+  const connection = await buildEtcdConnectionSettings(invocation);
   const gaps: ChangeLogGap[] = [];
   const summary = await takeSnapshot(invocation, connection, stageTimer, {
     isNewCluster: options.newCluster,

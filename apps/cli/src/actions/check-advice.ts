@@ -1,6 +1,6 @@
 import { type CheckResult, isIndexId, parseObjectName, STORE_FILE } from '@etcd-kloset/kloset';
-import { shellCommand } from '../output/shell-command.ts';
-import { plural } from '../output/format.ts';
+import { formatShellCommand } from '../output/shell-command.ts';
+import { formatCountWithNoun } from '../output/format.ts';
 import { buildStoreArguments } from '../store/open-keys-from-options.ts';
 import { PROGRAM } from '../version.ts';
 
@@ -24,7 +24,7 @@ const HAS_OWN_ADVICE: ReadonlySet<string> = new Set([
  * @param isDamageRecorded whether the check recorded the damage in the store, which needs a key
  */
 export function listRepairSteps(
-  { problems, noted }: Pick<CheckResult, 'problems' | 'noted'>,
+  { problems, noted: recordedCorruptDigests }: Pick<CheckResult, 'problems' | 'noted'>,
   store: string,
   isDamageRecorded: boolean,
 ): string[] {
@@ -53,7 +53,7 @@ export function listRepairSteps(
     const hasUnrecordedCorruption =
       !isDamageRecorded &&
       snapshotProblems.some(({ problem }) => problem !== 'missing' && problem !== 'wrong-size');
-    if (hasUnrecordedCorruption && noted.length === 0) {
+    if (hasUnrecordedCorruption && recordedCorruptDigests.length === 0) {
       steps.push(
         `Record the damage, or the next backup will reuse the corrupt objects: ${buildCommandForStore('check', store)} --key-file FILE`,
       );
@@ -64,7 +64,9 @@ export function listRepairSteps(
   }
   if (snapshotProblems.some(({ kind }) => kind !== 'key')) {
     const subject =
-      damagedSnapshots.size === 0 ? 'the damage' : plural(damagedSnapshots.size, 'older snapshot');
+      damagedSnapshots.size === 0
+        ? 'the damage'
+        : formatCountWithNoun(damagedSnapshots.size, 'older snapshot');
     const keylessCheckNote = isDamageRecorded
       ? ''
       : ' If you have already repaired the store, run the check with a key. Without one, it also reports the losses that `repair` has already recorded.';
@@ -74,12 +76,14 @@ export function listRepairSteps(
     return [...steps, ...changeLogSteps];
   }
   const subject =
-    damagedSnapshots.size === 0 ? 'The damaged objects' : plural(damagedSnapshots.size, 'older snapshot');
+    damagedSnapshots.size === 0
+      ? 'The damaged objects'
+      : formatCountWithNoun(damagedSnapshots.size, 'older snapshot');
   const corruptionAdvice = snapshotProblems.some(({ problem }) => problem !== 'missing')
     ? 'delete the corrupt objects here, then run '
     : '';
   steps.push(
-    `${subject} can be restored from a copy of this store, if there is one: ${corruptionAdvice}${shellCommand([PROGRAM, 'copy', '--from'])} COPY ${shellCommand(['--to', buildStoreArguments(store)[1]!])}`,
+    `${subject} can be restored from a copy of this store, if there is one: ${corruptionAdvice}${formatShellCommand([PROGRAM, 'copy', '--from'])} COPY ${formatShellCommand(['--to', buildStoreArguments(store)[1]!])}`,
   );
   return [...steps, ...changeLogSteps];
 }
@@ -96,7 +100,7 @@ function listChangeLogSteps(problems: CheckResult['problems'], store: string): s
 }
 
 function buildCommandForStore(name: string, store: string): string {
-  return shellCommand([PROGRAM, name, ...buildStoreArguments(store)]);
+  return formatShellCommand([PROGRAM, name, ...buildStoreArguments(store)]);
 }
 
 /** Returns the word to print for a problem. Reports and `--json` keep the stored value. */

@@ -9,7 +9,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type checkOptions } from '../commands/check.ts';
 import { type ExitCode, type Invocation } from '../commands/command.ts';
-import { formatBytes, formatTime, plural } from '../output/format.ts';
+import { formatBytes, formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { openGivenKey } from '../store/open-keys-from-options.ts';
 import { withStorage } from '../store/with-storage.ts';
@@ -72,14 +72,21 @@ export async function showLastChecks(invocation: Invocation<typeof checkOptions>
   return clusters.some(({ reports }) => reports[0]?.sound === false) ? 1 : 0;
 }
 
-function toCheckReportDocument({ id, time, sound, problems, found, ...report }: CheckReport) {
+function toCheckReportDocument({
+  id,
+  time,
+  sound: isIntact,
+  problems: problemCount,
+  found: reportedProblems,
+  ...report
+}: CheckReport) {
   const { snapshots, incomplete, read, frozen, rows, allReadSince } = report;
   return {
     report: id,
     time,
-    sound,
-    problems,
-    found,
+    sound: isIntact,
+    problems: problemCount,
+    found: reportedProblems,
     snapshots,
     incomplete,
     read,
@@ -106,7 +113,7 @@ function formatCheckReports(clusters: readonly Reports[]): string {
           : reports.map(({ time, sound, problems, read, allReadSince }) => [
               cluster,
               formatTime(time),
-              sound ? 'intact' : plural(problems, 'problem'),
+              sound ? 'intact' : formatCountWithNoun(problems, 'problem'),
               formatBytes(read.bytes),
               allReadSince === undefined ? 'not yet' : formatTime(allReadSince),
             ]),
@@ -114,7 +121,7 @@ function formatCheckReports(clusters: readonly Reports[]): string {
     ),
     ...reportedProblems.map(
       ({ object, problem, snapshots }) =>
-        `${formatProblemLabel(problem)}: ${object}, needed by ${plural(snapshots, 'snapshot')}`,
+        `${formatProblemLabel(problem)}: ${object}, needed by ${formatCountWithNoun(snapshots, 'snapshot')}`,
     ),
   ].join('\n');
 }

@@ -19,7 +19,7 @@ import { type checkOptions } from '../commands/check.ts';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type LocksDocument, formatLocks, testObjectLocks } from '../store/object-locks.ts';
 import { toFlagName } from '../options/option.ts';
-import { formatBytes, plural } from '../output/format.ts';
+import { formatBytes, formatCountWithNoun } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { openGivenKey, openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
@@ -54,13 +54,13 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
       // The lock test mostly waits for a few seconds, so it runs alongside the check.
       const lockTest = testObjectLocks(storage, { report, signal, isNew: false });
       lockTest.catch(() => undefined);
-      const changeLogs = await verifyChangeLogs(storage, ring, invocation);
+      const changeLogReportsByCluster = await verifyChangeLogs(storage, ring, invocation);
       const checkResult = await checkStore(
         { storage },
         {
           ring,
           readData,
-          changeLogResults: changeLogs,
+          changeLogResults: changeLogReportsByCluster,
           cluster: options.cluster,
           reads: chooseReadScope(options),
           note: options.saveReport,
@@ -73,7 +73,7 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
       );
       return {
         result: checkResult,
-        verified: [...changeLogs.values()].flatMap((results) =>
+        verified: [...changeLogReportsByCluster.values()].flatMap((results) =>
           results.filter((each, index) => each.status === 'mismatch' || index === results.length - 1),
         ),
         locks: await lockTest,
@@ -85,14 +85,21 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
     },
   );
   if (typeof checkOutcome === 'number') return checkOutcome;
-  const { result, verified, locks, server, withKey, names } = checkOutcome;
+  const {
+    result,
+    verified: changeLogReports,
+    locks: objectLockStatus,
+    server: serverCapabilities,
+    withKey,
+    names: clusterNames,
+  } = checkOutcome;
   result.warnings.forEach(report.warn);
   const followUpSteps = listRepairSteps(result, options.store, withKey && options.saveReport !== false);
-  const mismatches = verified.filter(({ status }) => status === 'mismatch');
+  const mismatches = changeLogReports.filter(({ status }) => status === 'mismatch');
   for (const { snapshot, reason } of mismatches)
     report.warn(`after snapshot ${snapshot}, ${reason!}. Take a full backup`);
   const isIntact = result.sound && mismatches.length === 0;
-  const changeLog = verified.map(({ snapshot, status, verifiedUpTo = null }) => ({
+  const changeLogVerifications = changeLogReports.map(({ snapshot, status, verifiedUpTo = null }) => ({
     snapshot,
     verification: status,
     verifiedUpTo,
@@ -100,22 +107,30 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
   report.answer(
     {
       readData,
-      ...toCheckDocument(result, names),
+      ...toCheckDocument(result, clusterNames),
       sound: isIntact,
-      changeLog,
-      locks,
+      changeLog: changeLogVerifications,
+      locks: objectLockStatus,
       next: followUpSteps,
-      server,
+      server: serverCapabilities,
     },
     () =>
       [
-        formatCheckResult(result, names, { readData, withKey, locks, next: followUpSteps, server }),
-        ...verified.map(describeChangeLogResult),
+        formatCheckResult(result, clusterNames, {
+          readData,
+          withKey,
+          locks: objectLockStatus,
+          next: followUpSteps,
+          server: serverCapabilities,
+        }),
+        ...changeLogReports.map(describeChangeLogResult),
       ].join('\n'),
   );
   if (result.sound) return isIntact ? 0 : 1;
   if (!report.json) {
-    report.warn(`${plural(result.problems.length, 'problem')} in the store: ${describeImpact(result)}`);
+    report.warn(
+      `${formatCountWithNoun(result.problems.length, 'problem')} in the store: ${describeImpact(result)}`,
+    );
   }
   return 1;
 };
@@ -170,14 +185,14 @@ function buildThawRequest(
     const clusterFolder =
       cluster === undefined || folders.includes(cluster)
         ? cluster
-        : ring?.clusterIdOf(await resolveClusterName({ storage }, ring, cluster));
+        : ring?.getClusterId(await resolveClusterName({ storage }, ring, cluster));
     const plans: ThawPlan[] = [];
     for (const id of clusterFolder === undefined ? folders : [clusterFolder]) {
       plans.push(await planThaw({ store: { storage, id: '', created: '' }, id }, 'all', { signal }));
     }
     return mergePlans(plans, storage.url);
   };
-  return { storage, plan: planRetrieval, document: {}, subject: 'a full check' };
+  return { storage, planRetrieval, document: {}, subject: 'a full check' };
 }
 
 /**
@@ -278,7 +293,7 @@ function formatCheckResult(
     readData,
     withKey,
     locks,
-    next,
+    next: repairSteps,
     server,
   }: {
     readonly readData: boolean;
@@ -288,11 +303,22 @@ function formatCheckResult(
     readonly server: ServerDocument;
   },
 ): string {
-  const { sound, problems, objects, bytes, clusters, snapshots, orphans, frozen, noted, putBack } = result;
-  const { listed, incomplete, gaps } = result;
-  const objectScope = listed.objects === 0 ? 'every object' : 'the objects scheduled for this run';
+  const {
+    sound: isIntact,
+    problems,
+    objects,
+    bytes,
+    clusters,
+    snapshots,
+    orphans,
+    frozen,
+    noted: recordedCorruptDigests,
+    putBack: undeletedObjects,
+  } = result;
+  const { listed: listedOnlyTotals, incomplete, gaps } = result;
+  const objectScope = listedOnlyTotals.objects === 0 ? 'every object' : 'the objects scheduled for this run';
   const checkScope = readData
-    ? listed.objects === 0
+    ? listedOnlyTotals.objects === 0
       ? 'every object, every row and every hash'
       : 'the objects scheduled for this run, and their rows'
     : withKey
@@ -304,11 +330,11 @@ function formatCheckResult(
       `  ${stripObjectName(message, object)}`,
       ...(problem === 'endangered' ? [] : [`  ${describeWhatNeedsObject(object, neededBy)}`]),
     ]),
-    `checked ${checkScope}: ${plural(objects, 'object')}, ${formatBytes(bytes)}, ${plural(snapshots, 'snapshot')} of ${plural(clusters, 'cluster')}`,
-    ...(listed.objects === 0
+    `checked ${checkScope}: ${formatCountWithNoun(objects, 'object')}, ${formatBytes(bytes)}, ${formatCountWithNoun(snapshots, 'snapshot')} of ${formatCountWithNoun(clusters, 'cluster')}`,
+    ...(listedOnlyTotals.objects === 0
       ? []
       : [
-          `${plural(listed.objects, 'object')} (${formatBytes(listed.bytes)}) present with the right size, but not read in this run`,
+          `${formatCountWithNoun(listedOnlyTotals.objects, 'object')} (${formatBytes(listedOnlyTotals.bytes)}) present with the right size, but not read in this run`,
         ]),
     ...(incomplete.length === 0
       ? []
@@ -318,29 +344,33 @@ function formatCheckResult(
     ...(orphans.count === 0
       ? []
       : [
-          `${plural(orphans.count, 'object')} (${formatBytes(orphans.bytes)}) not needed by any snapshot; this is not damage`,
+          `${formatCountWithNoun(orphans.count, 'object')} (${formatBytes(orphans.bytes)}) not needed by any snapshot; this is not damage`,
         ]),
     ...(gaps.length === 0
       ? []
       : [
-          `${plural(gaps.length, 'gap')} in the change log, the last one after revision ${gaps.at(-1)!.after} up to ${gaps.at(-1)!.to}; this is not damage`,
+          `${formatCountWithNoun(gaps.length, 'gap')} in the change log, the last one after revision ${gaps.at(-1)!.after} up to ${gaps.at(-1)!.to}; this is not damage`,
         ]),
-    ...(noted.length === 0
+    ...(recordedCorruptDigests.length === 0
       ? []
-      : [`recorded as corrupt: ${noted.length}; the next backup stores this data again`]),
-    ...(putBack.length === 0 ? [] : [`undeleted: ${putBack.length}; check again to see the current state`]),
+      : [`recorded as corrupt: ${recordedCorruptDigests.length}; the next backup stores this data again`]),
+    ...(undeletedObjects.length === 0
+      ? []
+      : [`undeleted: ${undeletedObjects.length}; check again to see the current state`]),
     ...formatColdObjects(frozen),
     ...(result.rulesKnown
       ? []
       : ['lifecycle rules: no permission to read them; make sure that none deletes objects of the store']),
     ...(server === null ? [] : [`server: ${formatServerCapabilities(server)}`]),
     ...(locks === null ? [] : [`Object Lock: ${formatLocks(locks)}`]),
-    sound
-      ? frozen.objects + listed.objects === 0
+    isIntact
+      ? frozen.objects + listedOnlyTotals.objects === 0
         ? 'the store is intact'
         : 'the store is intact, as far as it was read'
-      : `the store ${putBack.length === 0 ? 'is DAMAGED' : 'was DAMAGED before the undeletion'}: ${plural(problems.length, 'problem')}`,
-    ...(next.length === 0 ? [] : ['', 'Next:', ...next.map((step, at) => `  ${at + 1}. ${step}`)]),
+      : `the store ${undeletedObjects.length === 0 ? 'is DAMAGED' : 'was DAMAGED before the undeletion'}: ${formatCountWithNoun(problems.length, 'problem')}`,
+    ...(repairSteps.length === 0
+      ? []
+      : ['', 'Next:', ...repairSteps.map((step, at) => `  ${at + 1}. ${step}`)]),
   ].join('\n');
 }
 
@@ -356,8 +386,10 @@ function describeWhatNeedsObject(object: string, neededBy: readonly string[]): s
 function formatColdObjects({ objects, bytes, snapshots }: CheckResult['frozen']): string[] {
   if (objects === 0) return [];
   return [
-    `${plural(objects, 'object')} (${formatBytes(bytes)}) in cold storage: present with the right size, but not read` +
-      (snapshots === 0 ? '' : `; ${plural(snapshots, 'snapshot')} could therefore not be fully verified`),
+    `${formatCountWithNoun(objects, 'object')} (${formatBytes(bytes)}) in cold storage: present with the right size, but not read` +
+      (snapshots === 0
+        ? ''
+        : `; ${formatCountWithNoun(snapshots, 'snapshot')} could therefore not be fully verified`),
     'to read them too, add --thaw standard; --thaw-plan shows the cost',
   ];
 }

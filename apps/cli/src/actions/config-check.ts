@@ -11,8 +11,8 @@ import {
 import { type Action } from '../commands/command.ts';
 import { type configCheckOptions } from '../commands/config.ts';
 import { CliError } from '../cli-error.ts';
-import { errorDocument } from '../output/failure.ts';
-import { plural } from '../output/format.ts';
+import { toErrorDocument } from '../output/failure.ts';
+import { formatCountWithNoun } from '../output/format.ts';
 
 export const configCheck: Action<typeof configCheckOptions> = async (invocation) => {
   const { arguments: positionals, environment, options, report, signal } = invocation;
@@ -62,10 +62,10 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
     () => {
       const { stores, clusters, api, webhooks } = config;
       const counts = [
-        plural(Object.keys(stores).length, 'store'),
-        plural(Object.keys(clusters).length, 'cluster'),
-        plural(api.keys.length, 'API key'),
-        plural(webhooks.length, 'webhook'),
+        formatCountWithNoun(Object.keys(stores).length, 'store'),
+        formatCountWithNoun(Object.keys(clusters).length, 'cluster'),
+        formatCountWithNoun(api.keys.length, 'API key'),
+        formatCountWithNoun(webhooks.length, 'webhook'),
       ];
       return [
         `${file} is valid: ${counts.join(', ')}`,
@@ -91,14 +91,14 @@ function toConnectionDocument({ kind, name, error }: DependencyResult) {
     kind,
     name: name ?? null,
     ok: error === undefined,
-    error: error === undefined ? null : errorDocument(error),
+    error: error === undefined ? null : toErrorDocument(error),
   };
 }
 
 function formatConnectionTestResult({ kind, name, error }: DependencyResult): string {
   const subject = name === undefined ? kind : `${kind} ${name}`;
   if (error === undefined) return `ok      ${subject}`;
-  const { message, advice } = errorDocument(error);
+  const { message, advice } = toErrorDocument(error);
   const lines = [message, ...(advice === null ? [] : [advice])].join('\n');
   return `FAILED  ${subject}: ${lines.replaceAll('\n', '\n        ')}`;
 }

@@ -16,7 +16,7 @@ import { type CopyOutcome, toOutcomeDocument, type SnapshotOutcome } from '../co
 import { copyWithReencryption } from '../copy/copy-reencrypted.ts';
 import { type ClusterChunks, copyWithSameKeys, type CopyWork } from '../copy/copy-same-keys.ts';
 import { openSourceAndDestinationKeys, withSourceAndDestination } from '../copy/open-stores.ts';
-import { formatBytes, plural } from '../output/format.ts';
+import { formatBytes, formatCountWithNoun } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
@@ -32,14 +32,14 @@ export const copy: Action<typeof copyOptions> = async (invocation) => {
       ? undefined
       : await openSourceAndDestinationKeys(source, target, invocation);
     const ring = rings?.from ?? (await openOptionalKey(source, invocation));
-    const work: CopyWork = {
+    const copyRequest: CopyWork = {
       from: source,
       to: target,
-      chosen: await selectSnapshots(source, ring, invocation),
-      names: ring === undefined ? new Map<string, string>() : await readClusterNames(source, ring),
+      chosenSnapshots: await selectSnapshots(source, ring, invocation),
+      clusterNamesById: ring === undefined ? new Map<string, string>() : await readClusterNames(source, ring),
       toAddress: options.to,
       dryRun,
-      makeReadable: (neededChunks) =>
+      retrieveColdChunks: (neededChunks) =>
         thawIfNeeded(buildThawRequest(source, neededChunks, signal), invocation),
       report,
       signal,
@@ -47,8 +47,8 @@ export const copy: Action<typeof copyOptions> = async (invocation) => {
     return {
       outcome:
         rings === undefined
-          ? await copyWithSameKeys(work)
-          : await copyWithReencryption(work, rings, options.spoolDir),
+          ? await copyWithSameKeys(copyRequest)
+          : await copyWithReencryption(copyRequest, rings, options.spoolDir),
       from: source.storage.url,
       to: target.storage.url,
     };
@@ -74,7 +74,7 @@ function buildThawRequest(
   const { storage } = from;
   return {
     storage,
-    plan: async () => {
+    planRetrieval: async () => {
       const plans: ThawPlan[] = [];
       for (const { cluster, chunks } of neededChunks) {
         plans.push(await planThaw({ store: from, id: cluster }, chunks, { signal }));
@@ -84,7 +84,7 @@ function buildThawRequest(
     document: { from: storage.url },
     subject: 'the copy',
     // Missing chunks fail only the snapshot that needs them. The other snapshots are still copied.
-    inParts: true,
+    allowsMissingChunks: true,
   };
 }
 
@@ -125,14 +125,21 @@ async function readClusterNames(store: Store, ring: KeyRing): Promise<Map<string
 }
 
 function formatCopyResult(outcome: CopyOutcome, to: string): string {
-  const { snapshots, followed, changeLogIncomplete, objects, bytes, keys } = outcome;
+  const {
+    snapshots,
+    followed: changeLogObjectCount,
+    changeLogIncomplete,
+    objects,
+    bytes,
+    keys: keyMode,
+  } = outcome;
   const filterByState = (requiredState: SnapshotOutcome['state']) =>
     snapshots.filter(({ state }) => state === requiredState);
-  const amount =
+  const sizeSuffix =
     objects === undefined || bytes === undefined
       ? ''
-      : `: ${plural(objects, 'object')}, ${formatBytes(bytes)}`;
-  const detail = keys === 'same' ? amount : ', re-encrypted';
+      : `: ${formatCountWithNoun(objects, 'object')}, ${formatBytes(bytes)}`;
+  const detail = keyMode === 'same' ? sizeSuffix : ', re-encrypted';
   const [missingSnapshots, presentCount, copiedCount, failedCount] = [
     filterByState('missing'),
     filterByState('present').length,
@@ -143,14 +150,20 @@ function formatCopyResult(outcome: CopyOutcome, to: string): string {
     ...(missingSnapshots.length > 0
       ? [
           formatSnapshotTable(missingSnapshots),
-          `would copy ${plural(missingSnapshots.length, 'snapshot')} to ${to}${amount}`,
+          `would copy ${formatCountWithNoun(missingSnapshots.length, 'snapshot')} to ${to}${sizeSuffix}`,
         ]
       : []),
-    ...(copiedCount > 0 ? [`copied ${plural(copiedCount, 'snapshot')} to ${to}${detail}`] : []),
-    ...(followed > 0 ? [`change log: ${plural(followed, 'new object')}`] : []),
-    ...(presentCount > 0 ? [`${plural(presentCount, 'snapshot')} already in the destination`] : []),
+    ...(copiedCount > 0 ? [`copied ${formatCountWithNoun(copiedCount, 'snapshot')} to ${to}${detail}`] : []),
+    ...(changeLogObjectCount > 0
+      ? [`change log: ${formatCountWithNoun(changeLogObjectCount, 'new object')}`]
+      : []),
+    ...(presentCount > 0
+      ? [`${formatCountWithNoun(presentCount, 'snapshot')} already in the destination`]
+      : []),
     ...(snapshots.length === 0 ? ['no snapshot matches: nothing was copied'] : []),
-    ...(failedCount > 0 ? [`${plural(failedCount, 'snapshot')} could NOT be copied: see above`] : []),
+    ...(failedCount > 0
+      ? [`${formatCountWithNoun(failedCount, 'snapshot')} could NOT be copied: see above`]
+      : []),
     ...(changeLogIncomplete
       ? ['part of the change log could NOT be copied: see above, and run `etcd-kloset check` on the source']
       : []),

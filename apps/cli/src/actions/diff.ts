@@ -6,7 +6,7 @@ import {
   type ChangesOptions,
   listChunksForEntries,
   listEntriesForNameLookup,
-  listEntriesForChanges,
+  listEntriesToThawForChanges,
   formatKey,
   type KeyView,
   resolveKeyRange,
@@ -18,10 +18,10 @@ import {
   diffValueLines,
   formatResourceWithGroup,
   formatAsKubectlNameOrKey,
-  diffLineStyle,
+  chooseDiffLineStyle,
   toValueDocument,
 } from '../output/value-diff.ts';
-import { formatCount, plural } from '../output/format.ts';
+import { formatCount, formatCountWithNoun } from '../output/format.ts';
 import { TextBuffer } from '../output/text-buffer.ts';
 import { type LineStyler } from '../output/escaping-writer.ts';
 import { formatTable } from '../output/table.ts';
@@ -46,13 +46,13 @@ export const diff: Action<typeof diffOptions> = async (invocation) => {
     const { namespace, prefix: isPrefix } = invocation.options;
     const createNameLookupChunkLister = (view: KeyView) => async () =>
       listChunksForEntries(await listEntriesForNameLookup(view, namespace));
-    const range = await beforeSide.reading(createNameLookupChunkLister(beforeSide.view), () =>
-      afterSide.reading(createNameLookupChunkLister(afterSide.view), () =>
+    const range = await beforeSide.readWithThaw(createNameLookupChunkLister(beforeSide.view), () =>
+      afterSide.readWithThaw(createNameLookupChunkLister(afterSide.view), () =>
         resolveKeyRange([beforeSide.view, afterSide.view], prefixArgument, namespace, isPrefix),
       ),
     );
     const listChangedEntries = () =>
-      listEntriesForChanges(beforeSide.view, afterSide.view, {
+      listEntriesToThawForChanges(beforeSide.view, afterSide.view, {
         ...range,
         withNoise: invocation.options.includeNoise,
       });
@@ -65,10 +65,10 @@ export const diff: Action<typeof diffOptions> = async (invocation) => {
         isOneCluster ? [...changedEntries.before, ...changedEntries.after] : changedEntries.after,
       );
     };
-    return beforeSide.reading(
+    return beforeSide.readWithThaw(
       async () => listChunksForEntries((await listChangedEntries()).before),
       () =>
-        afterSide.reading(listAfterSideChunks, () =>
+        afterSide.readWithThaw(listAfterSideChunks, () =>
           printDifferences(invocation, beforeSide, afterSide, { ...range, opener: decryptor }),
         ),
     );
@@ -108,10 +108,15 @@ async function printDifferences(
     }
     const sides = [before, after] as const;
     if (report.json) {
-      const head = toJson(toSummaryDocument(sides, tally, omittedCounts));
-      await report.pieces(isSummary ? [`${head}\n`] : streamJsonResult(head, outputBuffer));
+      const summaryJson = toJson(toSummaryDocument(sides, tally, omittedCounts));
+      await report.printFormattedPieces(
+        isSummary ? [`${summaryJson}\n`] : streamJsonResult(summaryJson, outputBuffer),
+      );
     } else if (tally.count > 0) {
-      await report.pieces(streamTextResult(sides, tally, outputBuffer, isSummary), chooseLineStyle);
+      await report.printFormattedPieces(
+        streamTextResult(sides, tally, outputBuffer, isSummary),
+        chooseLineStyle,
+      );
     } else {
       report.note(`nothing differs between ${sides.map(formatSide).join(' and ')}`);
     }
@@ -136,16 +141,16 @@ function* streamTextResult(
   isSummary: boolean,
 ): Generator<string> {
   yield `before  ${formatSide(sides[0])}\nafter   ${formatSide(sides[1])}\n\n`;
-  if (isLikelyReviewingRestore(sides) && tally.lookAfter.length > 0) {
+  if (isLikelyReviewingRestore(sides) && tally.externalStateWarnings.length > 0) {
     yield 'After a restore, check these objects first. They represent resources outside etcd, which a restore does not affect:\n';
-    yield `${tally.lookAfter.map((line) => `  ${line}`).join('\n')}\n\n`;
+    yield `${tally.externalStateWarnings.map((line) => `  ${line}`).join('\n')}\n\n`;
   }
   yield `${tally.formatTable(!isSummary)}\n`;
   yield* outputBuffer.readPieces();
 }
 
 const chooseLineStyle: LineStyler = (line) =>
-  /^(added|removed|changed) /.test(line) ? 'bold' : diffLineStyle(line);
+  /^(added|removed|changed) /.test(line) ? 'bold' : chooseDiffLineStyle(line);
 
 function formatSide({ view, snapshot }: OpenedSide): string {
   const clusterSuffix = snapshot === undefined ? '' : ` of ${snapshot.summary.cluster}`;
@@ -157,16 +162,24 @@ function formatSide({ view, snapshot }: OpenedSide): string {
  * volumes every day, so they get no warning.
  */
 function isLikelyReviewingRestore(sides: readonly OpenedSide[]): boolean {
-  return sides.some(({ is }) => is !== 'snapshot');
+  return sides.some(({ kind }) => kind !== 'snapshot');
 }
 
-function formatOmittedNoiseNote({ key, object }: { readonly key: number; readonly object: number }): string {
+function formatOmittedNoiseNote({
+  key: keyCount,
+  object: objectCount,
+}: {
+  readonly key: number;
+  readonly object: number;
+}): string {
   const parts = [
-    ...(key === 0 ? [] : [`${plural(key, 'event or lease', 'events and leases')}, which were not compared`]),
-    ...(object === 0
+    ...(keyCount === 0
+      ? []
+      : [`${formatCountWithNoun(keyCount, 'event or lease', 'events and leases')}, which were not compared`]),
+    ...(objectCount === 0
       ? []
       : [
-          `${plural(object, 'object')} in which only heartbeats, resource versions or similar fields changed`,
+          `${formatCountWithNoun(objectCount, 'object')} in which only heartbeats, resource versions or similar fields changed`,
         ]),
   ];
   return `omitted: ${parts.join('; ')} (--include-noise shows them)`;
@@ -176,7 +189,7 @@ function formatOmittedNoiseNote({ key, object }: { readonly key: number; readonl
 class ChangeCounts {
   count = 0;
   /** One line for each changed object that stands for a resource outside etcd. */
-  readonly lookAfter: string[] = [];
+  readonly externalStateWarnings: string[] = [];
   readonly #groups = new Map<string, Group>();
 
   add(change: Change): void {
@@ -187,7 +200,9 @@ class ChangeCounts {
     group[change.change]++;
     this.#groups.set(name, group);
     if (change.lookAfter !== undefined)
-      this.lookAfter.push(`${formatChangeTitle(change)}: ${change.lookAfter.replace(/\s+/g, ' ')}`);
+      this.externalStateWarnings.push(
+        `${formatChangeTitle(change)}: ${change.lookAfter.replace(/\s+/g, ' ')}`,
+      );
   }
 
   groups(): readonly Group[] {
@@ -259,8 +274,8 @@ interface Group {
 /** Groups a Kubernetes object by kind and namespace, and any other key by its first folder. */
 function groupForChange({ place, key }: Change): Pick<Group, 'kind' | 'namespace'> {
   if (place === undefined) {
-    const slash = key.indexOf('/', 1);
-    return { kind: slash < 0 ? 'other keys' : formatKey(key.slice(0, slash + 1)), namespace: null };
+    const slashIndex = key.indexOf('/', 1);
+    return { kind: slashIndex < 0 ? 'other keys' : formatKey(key.slice(0, slashIndex + 1)), namespace: null };
   }
   return { kind: formatResourceWithGroup(place), namespace: place.namespace ?? null };
 }

@@ -4,7 +4,7 @@ import { drillSnapshot, findDrillTools, type DrillResult } from '@etcd-kloset/dr
 import { requireUnambiguousLatest } from '@etcd-kloset/restore';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type drillOptions } from '../commands/drill.ts';
-import { errorDocument } from '../output/failure.ts';
+import { toErrorDocument } from '../output/failure.ts';
 import { formatCount, formatDuration } from '../output/format.ts';
 import { formatFields } from '../output/table.ts';
 import { resolveRestorePoint } from '../store/resolve-restore-point.ts';
@@ -37,12 +37,17 @@ export const drill: Action<typeof drillOptions> = async (invocation) => {
           pointOptions,
           invocation,
         );
-        const { cluster, id, doubt, content } = await findNamedSnapshot(store, ring, reference, name);
-        if (doubt !== undefined) report.warn(doubt);
+        const {
+          cluster,
+          id,
+          doubt: selectionWarning,
+          content: recordContent,
+        } = await findNamedSnapshot(store, ring, reference, name);
+        if (selectionWarning !== undefined) report.warn(selectionWarning);
         // A real recovery would refuse an ambiguous `latest`, so the drill does too. An unreadable record is
         // left for the drill to report.
-        if (reference === 'latest' && content !== undefined)
-          await requireUnambiguousLatest({ cluster, ...content });
+        if (reference === 'latest' && recordContent !== undefined)
+          await requireUnambiguousLatest({ cluster, ...recordContent });
         report.note(`drill of ${id}${name === undefined ? '' : ` of ${name}`}`);
         const result = await drillSnapshot(cluster, id, {
           tools,
@@ -100,7 +105,7 @@ function toDrillDocument({ cluster, snapshot, passed, failure, ...result }: Dril
     cluster,
     snapshot: snapshot ?? null,
     passed,
-    error: failure === undefined ? null : errorDocument(failure),
+    error: failure === undefined ? null : toErrorDocument(failure),
     probeOutput: failure?.context['output'] ?? null,
     confirmedBy: result.confirmedBy ?? null,
     proof: result.proof ?? null,
@@ -132,7 +137,7 @@ function formatVerification({ confirmedBy, proof, proofReason }: DrillOutcome): 
 function formatDrill(outcome: DrillOutcome): string {
   const { cluster, snapshot, passed, failure, revision, keys, recoveryMs, stages = {} } = outcome;
   const snapshotSuffix = snapshot === undefined ? '' : ` with ${snapshot}`;
-  const { message, advice } = failure === undefined ? {} : errorDocument(failure);
+  const { message, advice } = failure === undefined ? {} : toErrorDocument(failure);
   const formatStageDuration = (name: keyof typeof stages): string => formatDuration(stages[name] ?? 0);
   return [
     passed ? `passed: drill of ${cluster}${snapshotSuffix}` : `FAILED: drill of ${cluster}${snapshotSuffix}`,

@@ -20,8 +20,8 @@ import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode } from '../commands/command.ts';
 import { type exportOptions } from '../commands/export.ts';
-import { formatCount, plural } from '../output/format.ts';
-import { shellCommand } from '../output/shell-command.ts';
+import { formatCount, formatCountWithNoun } from '../output/format.ts';
+import { formatShellCommand } from '../output/shell-command.ts';
 import { formatDecryptionAdvice, loadValueDecryptor } from '../store/decrypt-kubernetes-values.ts';
 import { withSnapshotView } from '../store/with-snapshot-view.ts';
 
@@ -52,7 +52,7 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
     const entries = allEntries.filter(({ latin1 }) => isInKeyRange(range, latin1));
     if (entries.length === 0) throw new CliError('export.nothing', `no key in ${view.title} matches`);
     const decryptor = await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
-    const remarks = new Map<string, string[]>();
+    const filesByRemark = new Map<string, string[]>();
     const manifests: Pick<ExportedFile, 'path' | 'remarks'>[] = [];
     const result = await readWithThaw(
       () => listChunksForEntries(entries),
@@ -67,14 +67,14 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
             await writeExportedFile(folder, file);
             if (file.path.endsWith('.yaml')) manifests.push({ path: file.path, remarks: file.remarks });
             for (const remark of file.remarks)
-              remarks.set(remark, [...(remarks.get(remark) ?? []), file.path]);
+              filesByRemark.set(remark, [...(filesByRemark.get(remark) ?? []), file.path]);
           },
         );
       },
     );
-    const commands = result.nodeCommands.map((command) => `${command}\n`).join('');
-    if (commands !== '')
-      await writeExportedFile(folder, { path: NODES_SCRIPT, bytes: Buffer.from(commands) });
+    const nodeCommandsText = result.nodeCommands.map((command) => `${command}\n`).join('');
+    if (nodeCommandsText !== '')
+      await writeExportedFile(folder, { path: NODES_SCRIPT, bytes: Buffer.from(nodeCommandsText) });
     for (const warning of formatUndecodedWarnings(result.raw)) report.warn(warning);
     if (result.unknownFields.length > 0) {
       report.warn(`unknown fields were omitted from the files: ${result.unknownFields.join(', ')}`);
@@ -88,18 +88,18 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
         madeAgain: Object.fromEntries(omittedCountsByKind),
         raw: result.raw.map(({ key, why }) => ({ key, why })),
         unknownFields: result.unknownFields,
-        remarks: Object.fromEntries([...remarks].map(([remark, files]) => [remark, files.length])),
-        remarkedFiles: Object.fromEntries(remarks),
+        remarks: Object.fromEntries([...filesByRemark].map(([remark, files]) => [remark, files.length])),
+        remarkedFiles: Object.fromEntries(filesByRemark),
       },
       () =>
         [
-          `${plural(result.files, 'file')} in ${folder}`,
+          `${formatCountWithNoun(result.files, 'file')} in ${folder}`,
           ...(omittedCountsByKind.length === 0
             ? []
             : [
                 `omitted because controllers recreate them: ${omittedCountsByKind.map(([kind, count]) => `${count} ${kind}`).join(', ')}. --all includes them.`,
               ]),
-          ...[...remarks].map(([remark, files]) => `${formatFileList(files)}: ${remark}`),
+          ...[...filesByRemark].map(([remark, files]) => `${formatFileList(files)}: ${remark}`),
           ...(manifests.length === 0
             ? []
             : [
@@ -109,11 +109,11 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
                   definitions: ['-R', '-f', path.join(folder, '1-cluster')],
                 }).map((line) => `  ${line}`),
               ]),
-          ...(commands === ''
+          ...(nodeCommandsText === ''
             ? []
             : [
                 '\nNodes register again without their custom labels and taints. To restore those, run:',
-                `  ${shellCommand(['sh', path.join(folder, NODES_SCRIPT)])}`,
+                `  ${formatShellCommand(['sh', path.join(folder, NODES_SCRIPT)])}`,
               ]),
         ].join('\n'),
     );
@@ -134,7 +134,7 @@ function formatDeletionWarning(
 ): string {
   return isOfNamespace
     ? `namespace ${namespace} was being deleted at revision ${viewedRevision}, so some objects may be missing: --revision ${revision} has all of them`
-    : `${plural(objects, 'object')} of namespace ${namespace} ${objects === 1 ? 'was' : 'were'} deleted since revision ${revision}: --revision ${revision} has ${objects === 1 ? 'it' : 'them'}`;
+    : `${formatCountWithNoun(objects, 'object')} of namespace ${namespace} ${objects === 1 ? 'was' : 'were'} deleted since revision ${revision}: --revision ${revision} has ${objects === 1 ? 'it' : 'them'}`;
 }
 
 /** How many file names a remark lists. `--json` has all of them. */

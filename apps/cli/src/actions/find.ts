@@ -1,7 +1,7 @@
 import { listChunksForEntries, toKeyDocument, type KeyEntry, formatKey } from '@etcd-kloset/inspect';
 import { type Action } from '../commands/command.ts';
 import { type findOptions } from '../commands/find.ts';
-import { plural } from '../output/format.ts';
+import { formatCountWithNoun } from '../output/format.ts';
 import { loadValueDecryptor } from '../store/decrypt-kubernetes-values.ts';
 import { withSnapshotView } from '../store/with-snapshot-view.ts';
 import { resolvePrefix } from './ls.ts';
@@ -37,7 +37,7 @@ export const find: Action<typeof findOptions> = async (invocation) => {
       await readWithThaw(
         () => listChunksForEntries(entriesToSearch),
         () =>
-          view.read(entriesToSearch, (at, value) => {
+          view.readValues(entriesToSearch, (at, value) => {
             const entry = entriesToSearch[at]!;
             let plaintext = value;
             try {
@@ -56,7 +56,7 @@ export const find: Action<typeof findOptions> = async (invocation) => {
     }
     if (undecryptedCount > 0) {
       report.warn(
-        `${plural(undecryptedCount, 'value')} that Kubernetes encrypted could not be searched: give the EncryptionConfiguration with --encryption-config`,
+        `${formatCountWithNoun(undecryptedCount, 'value')} that Kubernetes encrypted could not be searched: give the EncryptionConfiguration with --encryption-config`,
       );
     }
     const sortedHits = [...hits.values()].sort((a, b) => (a.entry.latin1 < b.entry.latin1 ? -1 : 1));

@@ -9,7 +9,7 @@ import { type Action } from '../commands/command.ts';
 import { type followOptions } from '../commands/follow.ts';
 import { type Report } from '../output/report.ts';
 import { requireClusterName } from '../store/cluster-name.ts';
-import { etcdConnection } from '../store/etcd-connection.ts';
+import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
 import { withStore } from '../store/with-store.ts';
 import { takeSnapshot } from './backup.ts';
 import {
@@ -31,7 +31,7 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   collectLabels(options.label);
   requirePresetForAttachRoot(options);
-  const connection = await etcdConnection(invocation);
+  const connection = await buildEtcdConnectionSettings(invocation);
   const { retryTimeout = RETRY_TIMEOUT_MS } = options;
   // Buffered changes are still stored after a signal, so the store does not get the abort signal.
   const storeInvocation = {
@@ -40,9 +40,12 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
     signal: new AbortController().signal,
   };
   let storeReport: Report = report;
-  const backUp = async (backup: typeof invocation, fullEveryMs?: number): Promise<SnapshotSummary> => {
+  const backUp = async (
+    backupInvocation: typeof invocation,
+    fullEveryMs?: number,
+  ): Promise<SnapshotSummary> => {
     const stageTimer = createStageTimer();
-    const summary = await takeSnapshot(backup, connection, stageTimer, { fullEveryMs });
+    const summary = await takeSnapshot(backupInvocation, connection, stageTimer, { fullEveryMs });
     const oneLineReport: Report = {
       ...report,
       answer: (_document, text, brief = text) => report.note(`${brief()} is stored`),
@@ -60,7 +63,7 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
     warn: report.warn,
     onGap: ({ after }) =>
       report.warn(`the change log has a gap: some changes after revision ${after} were not recorded`),
-    inStore: (work) => {
+    withStoredCluster: (work) => {
       const storeResult = withStore(
         { ...storeInvocation, report: storeReport },
         'backup',
@@ -72,12 +75,12 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
       storeReport = { ...report, note: () => undefined, warn: () => undefined };
       return storeResult;
     },
-    backUp: () => backUp(invocation),
+    takeFullSnapshot: () => backUp(invocation),
     extraBases: {
-      take: (stopSignal) => {
-        const label = [...options.label, ...Object.entries(EXTRA_BASE_LABELS)];
+      takeSnapshot: (stopSignal) => {
+        const labelPairs = [...options.label, ...Object.entries(EXTRA_BASE_LABELS)];
         return backUp(
-          { ...invocation, options: { ...options, label }, signal: stopSignal },
+          { ...invocation, options: { ...options, label: labelPairs }, signal: stopSignal },
           EXTRA_BASE_FULL_EVERY_MS,
         );
       },

@@ -20,7 +20,7 @@ import {
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import type { forgetOptions } from '../commands/forget.ts';
-import { formatTime, plural } from '../output/format.ts';
+import { formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
@@ -49,7 +49,7 @@ export const forget: Action<typeof forgetOptions> = async (invocation) => {
   return withStore<ExitCode>(invocation, 'keep', async (openedStore, ring) => {
     const store = options.prune === true ? withMarkersBufferedIfFull(openedStore) : openedStore;
     // Fails early with a writer key.
-    ring.keeperKey(ring.epoch);
+    ring.maintenancePrivateKey(ring.epoch);
     await requireKnownClusterName(store, ring, options.cluster);
     return rules === undefined
       ? forgetById(invocation, store, ring)
@@ -262,7 +262,7 @@ function formatSummary(plans: readonly ForgetPlan[], dryRun: boolean): string {
     decisions.map(({ keep }) => keep || stopped !== undefined),
   );
   const forgottenCount = keepDecisions.filter((keep) => !keep).length;
-  const keptText = plural(keepDecisions.length - forgottenCount, 'snapshot');
+  const keptText = formatCountWithNoun(keepDecisions.length - forgottenCount, 'snapshot');
   return dryRun
     ? `would keep ${keptText} and forget ${forgottenCount}; nothing was changed`
     : `kept ${keptText}, forgot ${forgottenCount}`;

@@ -126,11 +126,11 @@ async function printValues(
     }
     if (isDeleted(entry)) continue;
     if (object === undefined) {
-      await report.data(value);
+      await report.printUserData(value);
       // A single value is printed exactly, without a newline.
-      if (foundValues.length > 1) await report.data(Buffer.from('\n'));
-    } else if (format === 'json') await report.data(Buffer.from(`${toJson(object, 2)}\n`));
-    else await report.data(Buffer.from(`${index === 0 ? '' : '---\n'}${toYaml(object)}`));
+      if (foundValues.length > 1) await report.printUserData(Buffer.from('\n'));
+    } else if (format === 'json') await report.printUserData(Buffer.from(`${toJson(object, 2)}\n`));
+    else await report.printUserData(Buffer.from(`${index === 0 ? '' : '---\n'}${toYaml(object)}`));
   }
 }
 

@@ -3,8 +3,8 @@ import path from 'node:path';
 import { type FileOutcome, type ImportedFile, importFolder, importSnapshot } from '@etcd-kloset/backup';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type importOptions } from '../commands/import.ts';
-import { errorDocument } from '../output/failure.ts';
-import { formatBytes, formatCount, formatTime, plural } from '../output/format.ts';
+import { toErrorDocument } from '../output/failure.ts';
+import { formatBytes, formatCount, formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { requireClusterName } from '../store/cluster-name.ts';
 import { withStore } from '../store/with-store.ts';
@@ -50,19 +50,20 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
     }),
   );
   // Only folder imports skip known snapshots, so a single file always yields a result.
-  const { summary, madeAt, packing } = importResult as ImportedFile;
-  if (madeAt.from !== 'option') report.note(`the time of ${file} is ${summary.time}, ${madeAt.how}`);
+  const { summary, madeAt: snapshotTimeInfo, packing } = importResult as ImportedFile;
+  if (snapshotTimeInfo.from !== 'option')
+    report.note(`the time of ${file} is ${summary.time}, ${snapshotTimeInfo.how}`);
   noteKubernetesEncryption(summary, report);
   // --json: for a file
   report.answer(
     {
       ...toSnapshotDocument(summary),
       stages: stageTimer.stages,
-      timeFrom: madeAt.from,
-      timeReason: madeAt.how,
+      timeFrom: snapshotTimeInfo.from,
+      timeReason: snapshotTimeInfo.how,
       packing,
     },
-    () => formatBackupOrImportResult(summary, madeAt.how),
+    () => formatBackupOrImportResult(summary, snapshotTimeInfo.how),
     () => formatSnapshotTitle(summary),
   );
   return 0;
@@ -126,10 +127,16 @@ async function importFromFolder(folder: string, invocation: ImportInvocation): P
   report.answer({ folder, cluster, ...counts, files: outcomes.map(toOutcomeDocument) }, () =>
     [
       ...(counts.imported > 0 ? [formatImportedTable(outcomes, folder)] : []),
-      `imported ${plural(counts.imported, 'snapshot')} of ${cluster}`,
-      ...(counts.present > 0 ? [`${plural(counts.present, 'snapshot')} already in the store`] : []),
-      ...(counts.passedOver > 0 ? [`${plural(counts.passedOver, 'file')} skipped: not snapshots`] : []),
-      ...(counts.failed > 0 ? [`${plural(counts.failed, 'file')} could NOT be imported: see above`] : []),
+      `imported ${formatCountWithNoun(counts.imported, 'snapshot')} of ${cluster}`,
+      ...(counts.present > 0
+        ? [`${formatCountWithNoun(counts.present, 'snapshot')} already in the store`]
+        : []),
+      ...(counts.passedOver > 0
+        ? [`${formatCountWithNoun(counts.passedOver, 'file')} skipped: not snapshots`]
+        : []),
+      ...(counts.failed > 0
+        ? [`${formatCountWithNoun(counts.failed, 'file')} could NOT be imported: see above`]
+        : []),
     ].join('\n'),
   );
   return counts.failed > 0 || counts.imported + counts.present === 0 ? 1 : 0;
@@ -143,9 +150,9 @@ function formatOutcome(outcome: FileOutcome): string {
     case 'present':
       return `${file} is in the store already, as ${outcome.snapshot}`;
     case 'passed-over':
-      return `skipped: ${errorDocument(outcome.error).message}`;
+      return `skipped: ${toErrorDocument(outcome.error).message}`;
     case 'failed': {
-      const { message, advice } = errorDocument(outcome.error);
+      const { message, advice } = toErrorDocument(outcome.error);
       return `not imported: ${message}${advice === null ? '' : `\n${advice}`}`;
     }
   }
@@ -165,15 +172,15 @@ function toOutcomeDocument(outcome: FileOutcome) {
   };
   switch (outcome.state) {
     case 'imported': {
-      const { summary, madeAt } = outcome;
+      const { summary, madeAt: snapshotTimeInfo } = outcome;
       const { id: snapshot, time, revision, bytes } = summary;
       return {
         file,
         state,
         snapshot,
         time,
-        timeFrom: madeAt.from,
-        timeReason: madeAt.how,
+        timeFrom: snapshotTimeInfo.from,
+        timeReason: snapshotTimeInfo.how,
         revision,
         bytes,
         error: null,
@@ -183,7 +190,7 @@ function toOutcomeDocument(outcome: FileOutcome) {
       return { file, state, ...emptyFields, snapshot: outcome.snapshot };
     case 'passed-over':
     case 'failed':
-      return { file, state, ...emptyFields, error: errorDocument(outcome.error) };
+      return { file, state, ...emptyFields, error: toErrorDocument(outcome.error) };
   }
 }
 

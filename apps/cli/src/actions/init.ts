@@ -3,8 +3,8 @@ import { createStoreWithCopiedKeys, type StoreLike } from '@etcd-kloset/replicat
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type initOptions } from '../commands/init.ts';
 import { type LocksDocument, formatLocks, testObjectLocks } from '../store/object-locks.ts';
-import { plural } from '../output/format.ts';
-import { shellCommand } from '../output/shell-command.ts';
+import { formatCountWithNoun } from '../output/format.ts';
+import { formatShellCommand } from '../output/shell-command.ts';
 import { formatFields } from '../output/table.ts';
 import { createStoreForOwners, prepareEmptyLocation, RETRY_TIMEOUT_MS } from '../store/create-store.ts';
 import { buildStoreOpeningOptions, addToKnownStores, formatStoreIdAdvice } from '../store/store-identity.ts';
@@ -20,7 +20,7 @@ import {
   warnIfNoConditionalWrites,
   withStorage,
 } from '../store/with-storage.ts';
-import { warnOncePerRecoveredObject } from '../store/with-store.ts';
+import { createRecoveredObjectWarner } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 
 export const init: Action<typeof initOptions> = async (invocation) => {
@@ -46,10 +46,10 @@ export const init: Action<typeof initOptions> = async (invocation) => {
     async (storage) => {
       await prepareEmptyLocation(storage, report);
       (await requireNoFatalLifecycleRules(storage, signal)).forEach(report.warn);
-      const locks = await testObjectLocks(storage, { report, signal, isNew: true });
+      const objectLockStatus = await testObjectLocks(storage, { report, signal, isNew: true });
       const { store, createdOwners } = await createStoreForOwners(storage, owners, invocation);
-      report.done({ ...toNewStoreDocument(store, createdOwners), locks }, () =>
-        formatNewStore(store, createdOwners, locks),
+      report.done({ ...toNewStoreDocument(store, createdOwners), locks: objectLockStatus }, () =>
+        formatNewStore(store, createdOwners, objectLockStatus),
       );
       return 0;
     },
@@ -85,9 +85,9 @@ function selectOwnerOptions({
   options,
   sourceOf,
 }: Invocation<typeof initOptions>): Pick<OwnerOptions, 'recipient' | 'passphraseFiles' | 'generateIdentity'> {
-  const names = ['recipient', 'passphraseFile', 'generateIdentity'] as const;
-  const hasOwnerOnCommandLine = names.some((name) => sourceOf(name) === 'command line');
-  const selectOptionValues = (name: (typeof names)[number]): readonly string[] =>
+  const ownerOptionNames = ['recipient', 'passphraseFile', 'generateIdentity'] as const;
+  const hasOwnerOnCommandLine = ownerOptionNames.some((name) => sourceOf(name) === 'command line');
+  const selectOptionValues = (name: (typeof ownerOptionNames)[number]): readonly string[] =>
     hasOwnerOnCommandLine && sourceOf(name) !== 'command line' ? [] : options[name];
   return {
     recipient: selectOptionValues('recipient'),
@@ -107,15 +107,23 @@ function toNewStoreDocument({ storage, id, created }: Store, createdOwners: read
   };
 }
 
-function formatNewStore(store: Store, createdOwners: readonly CreatedOwner[], locks: LocksDocument): string {
+function formatNewStore(
+  store: Store,
+  createdOwners: readonly CreatedOwner[],
+  objectLockStatus: LocksDocument,
+): string {
   const { storage, id } = store;
-  const server = toServerCapabilitiesDocument(storage);
+  const serverCapabilities = toServerCapabilitiesDocument(storage);
   return [
     `created the store ${storage.url}`,
     formatFields([
       ['id', id],
-      ...(server === null ? [] : [['server', formatServerCapabilities(server)] as [string, string]]),
-      ...(locks === null ? [] : [['Object Lock', formatLocks(locks)] as [string, string]]),
+      ...(serverCapabilities === null
+        ? []
+        : [['server', formatServerCapabilities(serverCapabilities)] as [string, string]]),
+      ...(objectLockStatus === null
+        ? []
+        : [['Object Lock', formatLocks(objectLockStatus)] as [string, string]]),
       ...createdOwners.map(({ label, kind, recipient }): [string, string] => [
         'owner',
         kind === 'passphrase' ? `${label} (a passphrase)` : `${label} (${shortenRecipient(recipient!)})`,
@@ -163,18 +171,19 @@ async function initWithCopiedKeys(
   return withStorage<ExitCode>(sourceStoreUrl, storageOptions, async (source) => {
     const sourceStore = await openStore(source, {
       ...buildStoreOpeningOptions(source, { environment, report }),
-      onRecovered: warnOncePerRecoveredObject(report),
+      onRecovered: createRecoveredObjectWarner(report),
     });
     return withStorage<ExitCode>(url, { ...storageOptions, create: true }, async (storage) => {
       await prepareEmptyLocation(storage, report);
       (await requireNoFatalLifecycleRules(storage, signal)).forEach(report.warn);
-      const locks = await testObjectLocks(storage, { ...storageOptions, isNew: true });
+      const objectLockStatus = await testObjectLocks(storage, { ...storageOptions, isNew: true });
       const createdStore = await createStoreWithCopiedKeys(storage, sourceStore, report.warn);
       await addToKnownStores(createdStore.store, environment);
       warnIfNoConditionalWrites(storage, report);
       // --json: with --copy-keys-from
-      report.done({ ...toCopiedKeysDocument(createdStore, sourceStore.storage.url), locks }, () =>
-        formatCopiedKeysStore(createdStore, sourceStoreUrl, url, locks),
+      report.done(
+        { ...toCopiedKeysDocument(createdStore, sourceStore.storage.url), locks: objectLockStatus },
+        () => formatCopiedKeysStore(createdStore, sourceStoreUrl, url, objectLockStatus),
       );
       return 0;
     });
@@ -199,20 +208,24 @@ function formatCopiedKeysStore(
   { store: { storage, id }, keyFiles }: StoreLike,
   sourceStoreUrl: string,
   address: string,
-  locks: LocksDocument,
+  objectLockStatus: LocksDocument,
 ): string {
-  const server = toServerCapabilitiesDocument(storage);
+  const serverCapabilities = toServerCapabilitiesDocument(storage);
   return [
     `created the store ${storage.url}`,
     formatFields([
       ['id', id],
       ['keys from', sourceStoreUrl],
-      ['owners', `same as ${sourceStoreUrl}: ${plural(keyFiles.length, 'key file')}`],
-      ...(server === null ? [] : [['server', formatServerCapabilities(server)] as [string, string]]),
-      ...(locks === null ? [] : [['Object Lock', formatLocks(locks)] as [string, string]]),
+      ['owners', `same as ${sourceStoreUrl}: ${formatCountWithNoun(keyFiles.length, 'key file')}`],
+      ...(serverCapabilities === null
+        ? []
+        : [['server', formatServerCapabilities(serverCapabilities)] as [string, string]]),
+      ...(objectLockStatus === null
+        ? []
+        : [['Object Lock', formatLocks(objectLockStatus)] as [string, string]]),
     ]),
     '',
     `The keys of ${sourceStoreUrl} also open this store. To copy snapshots to it, run:`,
-    `  ${shellCommand(['etcd-kloset', 'copy', '--from', sourceStoreUrl, '--to', address])}`,
+    `  ${formatShellCommand(['etcd-kloset', 'copy', '--from', sourceStoreUrl, '--to', address])}`,
   ].join('\n');
 }

@@ -29,9 +29,9 @@ import {
 import { findAmbiguousLatestWarning } from '@etcd-kloset/restore';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type logOptions } from '../commands/key-history.ts';
-import { diffValueLines, diffLineStyle, toValueDocument } from '../output/value-diff.ts';
-import { formatCount, formatTime, plural } from '../output/format.ts';
-import { shellCommand } from '../output/shell-command.ts';
+import { diffValueLines, chooseDiffLineStyle, toValueDocument } from '../output/value-diff.ts';
+import { formatCount, formatTime, formatCountWithNoun } from '../output/format.ts';
+import { formatShellCommand } from '../output/shell-command.ts';
 import { TextBuffer } from '../output/text-buffer.ts';
 import { type LineStyler } from '../output/escaping-writer.ts';
 import { loadValueDecryptor } from '../store/decrypt-kubernetes-values.ts';
@@ -53,10 +53,10 @@ export const showKeyHistory: Action<typeof logOptions> = async (invocation) => {
       const { snapshots: listedSnapshots, unreadable: unreadableSnapshots } = await listSnapshots([cluster]);
       const summaries = listedSnapshots.map(({ summary }) => summary);
       const newestSnapshot = summaries.at(-1);
-      const ambiguity =
+      const ambiguousLatestWarning =
         newestSnapshot && (await findAmbiguousLatestWarning({ cluster, summary: newestSnapshot }));
       // A warning is enough here, because each version is listed with its snapshot.
-      if (ambiguity !== undefined) report.warn(ambiguity);
+      if (ambiguousLatestWarning !== undefined) report.warn(ambiguousLatestWarning);
       const snapshots = { cluster, summaries, signal };
       const readWithThaw = createThawingReader(invocation, cluster, {
         document: { key: keyOrObjectName },
@@ -113,9 +113,16 @@ async function printHistory(
 ): Promise<ExitCode> {
   const { options, report } = invocation;
   const { includeNoise = false, showSecrets = false } = options;
-  const { key, events, opaque, read } = await findKeyHistory(snapshots, keyOrObjectName, options.namespace);
-  if (opaque.length > 0)
-    report.warn(`skipped ${plural(opaque.length, 'snapshot')} stored as opaque files: ${opaque.join(', ')}`);
+  const {
+    key,
+    events,
+    opaque: opaqueSnapshotIds,
+    readValues: readEntryValues,
+  } = await findKeyHistory(snapshots, keyOrObjectName, options.namespace);
+  if (opaqueSnapshotIds.length > 0)
+    report.warn(
+      `skipped ${formatCountWithNoun(opaqueSnapshotIds.length, 'snapshot')} stored as opaque files: ${opaqueSnapshotIds.join(', ')}`,
+    );
   const decryptor = await loadValueDecryptor(
     await openSnapshotsWithAttachments(snapshots, events),
     options.encryptionConfig,
@@ -127,17 +134,19 @@ async function printHistory(
   let shownCount = 0;
   let omittedCount = 0;
   try {
-    for (const part of batchBySize(events)) {
-      const entries = part.flatMap(({ entry }) => (entry === undefined || entry.isDeleted ? [] : [entry]));
-      const values = new Map<unknown, ReadValue>();
-      await read(entries, (at, value) => {
+    for (const eventBatch of batchBySize(events)) {
+      const entries = eventBatch.flatMap(({ entry }) =>
+        entry === undefined || entry.isDeleted ? [] : [entry],
+      );
+      const valuesByEntry = new Map<unknown, ReadValue>();
+      await readEntryValues(entries, (at, value) => {
         const bytes = new Uint8Array(value);
-        values.set(entries[at], { bytes, content: decryptAndDecodeValue(key, bytes, decryptor) });
+        valuesByEntry.set(entries[at], { bytes, content: decryptAndDecodeValue(key, bytes, decryptor) });
       });
-      for (const event of part) {
+      for (const event of eventBatch) {
         const deletedValueSource = findSnapshotWithDeletedValue(event, lastEvent);
         lastEvent = event;
-        const currentValue = values.get(event.entry);
+        const currentValue = valuesByEntry.get(event.entry);
         const lines = diffValueLines(previousValue, currentValue, { withNoise: includeNoise, showSecrets });
         const isNoise =
           previousValue !== undefined && currentValue !== undefined && lines.length === 0 && !event.isBack;
@@ -169,14 +178,14 @@ async function printHistory(
         previousValue = currentValue;
       }
     }
-    if (report.json) await report.pieces(streamJsonArray(outputBuffer));
-    else await report.pieces(outputBuffer.readPieces(), chooseLineStyle);
+    if (report.json) await report.printFormattedPieces(streamJsonArray(outputBuffer));
+    else await report.printFormattedPieces(outputBuffer.readPieces(), chooseLineStyle);
   } finally {
     outputBuffer.close();
   }
   if (omittedCount > 0)
     report.note(
-      `omitted: ${plural(omittedCount, 'version')} in which only heartbeats or similar fields changed (--include-noise shows them)`,
+      `omitted: ${formatCountWithNoun(omittedCount, 'version')} in which only heartbeats or similar fields changed (--include-noise shows them)`,
     );
   return 0;
 }
@@ -191,19 +200,19 @@ const MAX_BATCH_BYTES = 64 * 1024 * 1024;
 
 /** Splits the events into batches whose values fit in memory. */
 function* batchBySize(events: readonly KeyEvent[]): Generator<readonly KeyEvent[]> {
-  let part: KeyEvent[] = [];
+  let eventBatch: KeyEvent[] = [];
   let bytes = 0;
   for (const event of events) {
     const size = event.entry?.valueSize ?? 0;
-    if (part.length > 0 && bytes + size > MAX_BATCH_BYTES) {
-      yield part;
-      part = [];
+    if (eventBatch.length > 0 && bytes + size > MAX_BATCH_BYTES) {
+      yield eventBatch;
+      eventBatch = [];
       bytes = 0;
     }
-    part.push(event);
+    eventBatch.push(event);
     bytes += size;
   }
-  yield part;
+  yield eventBatch;
 }
 
 /** @throws SnapshotOperationError `look.no-such-key` if no snapshot has the key */
@@ -212,13 +221,17 @@ async function findKeyHistory(
   keyOrObjectName: string,
   namespace: string | undefined,
 ): Promise<Awaited<ReturnType<typeof readKeyHistory>> & { readonly key: Uint8Array }> {
-  const prefixes = [
+  const kubernetesPrefixes = [
     ...new Set(snapshots.summaries.filter(isKubernetesSnapshot).flatMap(listKubernetesKeyPrefixes)),
   ];
   const listCandidateKeys = (
     listCustomResources: () => Promise<readonly Resource[]>,
   ): Promise<readonly string[]> =>
-    listCandidateKeysForName(keyOrObjectName, { namespace, prefixes, defined: listCustomResources });
+    listCandidateKeysForName(keyOrObjectName, {
+      namespace,
+      prefixes: kubernetesPrefixes,
+      loadCustomResources: listCustomResources,
+    });
   const findFirstHistory = async (keys: readonly Uint8Array[]) => {
     for (const key of keys) {
       const history = await readKeyHistory(snapshots, key);
@@ -238,7 +251,7 @@ async function findKeyHistory(
   if (foundHistory !== undefined) return foundHistory;
   throw new SnapshotOperationError(
     'look.no-such-key',
-    `no snapshot has ${keyOrObjectName}${formatNamespaceSuffix(candidateKeys, prefixes)}`,
+    `no snapshot has ${keyOrObjectName}${formatNamespaceSuffix(candidateKeys, kubernetesPrefixes)}`,
     {
       advice:
         candidateKeys.length === 0
@@ -282,17 +295,17 @@ interface DeletedValueSource {
 /**
  * For a deletion, returns the snapshot from which the deleted value can be read.
  *
- * @param last the deleted version. If it was created and deleted between two snapshots, only the later
+ * @param previousEvent the deleted version. If it was created and deleted between two snapshots, only the later
  * snapshot has it.
  */
 function findSnapshotWithDeletedValue(
   { entry, after, until }: KeyEvent,
-  last: KeyEvent | undefined,
+  previousEvent: KeyEvent | undefined,
 ): DeletedValueSource | undefined {
   if (entry?.isDeleted === false) return undefined;
-  if (entry !== undefined && last?.from !== undefined)
-    return { id: last.from.id, revision: entry.modRevision - 1 };
-  return entry !== undefined && last?.until.id === until.id
+  if (entry !== undefined && previousEvent?.from !== undefined)
+    return { id: previousEvent.from.id, revision: entry.modRevision - 1 };
+  return entry !== undefined && previousEvent?.until.id === until.id
     ? { id: until.id, revision: entry.modRevision - 1 }
     : after && { id: after.id };
 }
@@ -301,36 +314,43 @@ function buildKeyRestoreCommand(
   { id, revision }: DeletedValueSource,
   keyOrObjectName: string,
   namespace: string | undefined,
-  isObject: boolean,
+  isKubernetesObject: boolean,
 ): string {
   const [, name] = /^(?:namespaces?|ns)\/(.+)$/.exec(keyOrObjectName) ?? [];
   // For a namespace, `export` finds the revision itself, because the namespace's objects are deleted before the namespace itself.
-  return shellCommand(
+  return formatShellCommand(
     name === undefined
       ? [
           ...[PROGRAM, 'get', id, keyOrObjectName, ...(namespace === undefined ? [] : ['-n', namespace])],
           ...(revision === undefined ? [] : ['--revision', String(revision)]),
-          ...(isObject ? ['--manifest'] : []),
+          ...(isKubernetesObject ? ['--manifest'] : []),
         ]
       : [PROGRAM, 'export', id, '-n', name, '--output', name],
   );
 }
 
 function formatVersionTitle(event: KeyEvent, deletedValueSource: DeletedValueSource | undefined): string {
-  const { entry, after, until, written: writtenAt, from, isBack } = event;
+  const {
+    entry,
+    after: snapshotBefore,
+    until,
+    written: writtenAt,
+    from: changeLogBaseSnapshot,
+    isBack: wasReinstatedByRestore,
+  } = event;
   const timePhrase =
     writtenAt !== undefined
       ? `at ${formatTime(writtenAt.toISOString())}`
-      : after === undefined
+      : snapshotBefore === undefined
         ? `before ${formatTime(until.time)}`
-        : after === until
-          ? `after ${formatTime(after.time)}`
-          : `between ${formatTime(after.time)} and ${formatTime(until.time)}`;
+        : snapshotBefore === until
+          ? `after ${formatTime(snapshotBefore.time)}`
+          : `between ${formatTime(snapshotBefore.time)} and ${formatTime(until.time)}`;
   const revision = entry === undefined ? '' : ` ${formatCount(entry.modRevision)}`;
   const eventText =
     entry === undefined
       ? 'deleted at a compacted revision'
-      : isBack
+      : wasReinstatedByRestore
         ? `back to revision${revision} after a restore`
         : `${entry.isDeleted ? 'deleted at ' : ''}revision${revision}`;
   // For a deletion, name the snapshot that still has the value.
@@ -339,7 +359,9 @@ function formatVersionTitle(event: KeyEvent, deletedValueSource: DeletedValueSou
       ? ''
       : `, at revision ${formatCount(deletedValueSource.revision)}`;
   const firstSeenPhrase =
-    from === undefined ? `first in snapshot ${until.id}` : `in the change log after snapshot ${from.id}`;
+    changeLogBaseSnapshot === undefined
+      ? `first in snapshot ${until.id}`
+      : `in the change log after snapshot ${changeLogBaseSnapshot.id}`;
   const locationPhrase =
     deletedValueSource === undefined
       ? firstSeenPhrase
@@ -348,7 +370,7 @@ function formatVersionTitle(event: KeyEvent, deletedValueSource: DeletedValueSou
 }
 
 const chooseLineStyle: LineStyler = (line) =>
-  /^(revision|deleted|back)\b/.test(line) ? 'bold' : diffLineStyle(line);
+  /^(revision|deleted|back)\b/.test(line) ? 'bold' : chooseDiffLineStyle(line);
 
 /** One version in the `--json` result. @json [] */
 function toVersionDocument(

@@ -22,9 +22,9 @@ import {
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode } from '../commands/command.ts';
 import { type keysRotateOptions } from '../commands/keys.ts';
-import { openOwnerBundle, readOwnerSecrets } from '../store/open-keys-from-options.ts';
+import { openMasterKeysAsOwner, readOwnerSecrets } from '../store/open-keys-from-options.ts';
 import {
-  notPostQuantumWarning,
+  buildNotPostQuantumWarning,
   createOwnerKeyFile,
   type NewOwner,
   parseAndValidateNewOwners,
@@ -63,7 +63,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
       const store = await openStore(storage, { warn: report.warn });
       const secrets = await readOwnerSecrets({ given: options, sourceOf, report });
       const keyContext = { given: options, sourceOf, environment, report, signal, secrets };
-      const bundle = await openOwnerBundle(store, keyContext);
+      const bundle = await openMasterKeysAsOwner(store, keyContext);
       const previousKeyFiles = revokedKeys.length === 0 ? [] : await readOwnerKeyFiles(store, signal);
       const remainingOwners =
         revokedKeys.length === 0
@@ -74,7 +74,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
               given: newOwners,
               secrets,
             });
-      const warning = notPostQuantumWarning(remainingOwners?.classic ?? []);
+      const warning = buildNotPostQuantumWarning(remainingOwners?.nonPostQuantumOwners ?? []);
       if (warning !== undefined) report.warn(warning);
       const rotatedBundle = await rotateKeys(store, bundle, {
         overlapMs: overlap,
@@ -84,17 +84,17 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
           ((rotated) =>
             Promise.all(
               remainingOwners.owners.map((owner) =>
-                owner.make(rotated, (file) => {
+                owner.createKeyFile(rotated, (file) => {
                   report.note(`wrote the identity file ${file}`);
                 }),
               ),
             )),
       });
-      const oldNames = previousKeyFiles.map(({ name }) => name);
+      const previousKeyFileNames = previousKeyFiles.map(({ name }) => name);
       let exitCode: ExitCode = 0;
       try {
-        if (oldNames.length > 0)
-          (await removeKeyFiles(store, rotatedBundle, oldNames, { signal })).forEach(report.warn);
+        if (previousKeyFileNames.length > 0)
+          (await removeKeyFiles(store, rotatedBundle, previousKeyFileNames, { signal })).forEach(report.warn);
       } catch (error) {
         exitCode = 1;
         report.warn(
@@ -103,7 +103,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
       }
       const { epoch, created: epochStart } = rotatedBundle.epochs.at(-1)!;
       report.done(
-        { store: store.id, epoch, begins: epochStart, shutOut: remainingOwners?.shutOut ?? [] },
+        { store: store.id, epoch, begins: epochStart, shutOut: remainingOwners?.revokedKeyFileNames ?? [] },
         () =>
           [
             `started key epoch ${epoch}`,
@@ -111,7 +111,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
               ? 'The old writer and maintenance keys are no longer valid.'
               : `The old writer and maintenance keys are valid until ${epochStart}.`,
             'Create new ones with `etcd-kloset keys writer` and `etcd-kloset keys maintenance`.',
-            ...(remainingOwners?.shutOut ?? []).map(
+            ...(remainingOwners?.revokedKeyFileNames ?? []).map(
               (name) => `${name} is revoked and cannot decrypt new backups.`,
             ),
           ].join('\n'),
@@ -127,14 +127,14 @@ async function readOwnerKeyFiles(store: Store, signal: AbortSignal): Promise<Nam
 }
 
 interface RemainingOwner {
-  readonly make: (next: MasterBundle, onIdentity: (file: string) => void) => Promise<KeyFile>;
+  readonly createKeyFile: (next: MasterBundle, onIdentity: (file: string) => void) => Promise<KeyFile>;
 }
 
 interface RemainingOwners {
   readonly owners: readonly RemainingOwner[];
   /** The names of the revoked owners' key files. */
-  readonly shutOut: readonly string[];
-  readonly classic: Parameters<typeof notPostQuantumWarning>[0];
+  readonly revokedKeyFileNames: readonly string[];
+  readonly nonPostQuantumOwners: Parameters<typeof buildNotPostQuantumWarning>[0];
 }
 
 /**
@@ -160,7 +160,7 @@ async function planRemainingOwners({
   const keyFiles = files.map(inspectKeyFile);
   const removedNames = new Set(revokedReferences.map((reference) => findKeyFile(keyFiles, reference).name));
   const owners: RemainingOwner[] = newOwners.map((owner) => ({
-    make: async (next, onIdentity) => (await createOwnerKeyFile(next, owner, onIdentity)).keyFile,
+    createKeyFile: async (next, onIdentity) => (await createOwnerKeyFile(next, owner, onIdentity)).keyFile,
   }));
   const unmatchedNames: string[] = [];
   for (const file of files.filter(({ name }) => !removedNames.has(name))) {
@@ -172,7 +172,7 @@ async function planRemainingOwners({
     if (fileOwner === undefined) unmatchedNames.push(file.name);
     else {
       owners.push({
-        async make(next) {
+        async createKeyFile(next) {
           const bytes = await encryptMasterKeys(next, fileOwner);
           return { name: KEY_FOLDER + keyFileName(label, bytes), bytes };
         },
@@ -200,8 +200,10 @@ async function planRemainingOwners({
       : owner.kind === 'recipient' && !owner.recipient.startsWith('age1pq1');
   return {
     owners,
-    shutOut: [...removedNames],
-    classic: newOwners.filter(isNotPostQuantum).map(({ label }) => ({ label, postQuantum: false })),
+    revokedKeyFileNames: [...removedNames],
+    nonPostQuantumOwners: newOwners
+      .filter(isNotPostQuantum)
+      .map(({ label }) => ({ label, postQuantum: false })),
   };
 }
 

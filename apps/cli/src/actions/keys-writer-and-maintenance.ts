@@ -15,7 +15,11 @@ import { describeStore, formatRecoverySheet } from '@etcd-kloset/restore';
 import path from 'node:path';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type keysMaintenanceOptions, type keysWriterOptions } from '../commands/keys.ts';
-import { openOwnerBundle, type GivenOwnerKeys, type KeyContext } from '../store/open-keys-from-options.ts';
+import {
+  openMasterKeysAsOwner,
+  type GivenOwnerKeys,
+  type KeyContext,
+} from '../store/open-keys-from-options.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { withStorage } from '../store/with-storage.ts';
 
@@ -39,7 +43,7 @@ interface IssueInvocation extends Pick<
 /** Creates a writer or maintenance key and writes it to a new file that only the current user can read. */
 async function writeNewKey(
   { options, sourceOf, environment, report, signal }: IssueInvocation,
-  make: (bundle: MasterBundle, store: Store) => Credential | Promise<Credential>,
+  createCredential: (bundle: MasterBundle, store: Store) => Credential | Promise<Credential>,
 ): Promise<0> {
   const { credential, description } = await withStorage(
     options.store,
@@ -50,16 +54,16 @@ async function writeNewKey(
         buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }),
       );
       const keyContext = { given: options, sourceOf, environment, report, signal };
-      const bundle = await openOwnerBundle(store, keyContext);
+      const bundle = await openMasterKeysAsOwner(store, keyContext);
       await requireNewestEpoch(store, bundle);
-      return { credential: await make(bundle, store), description: await describeStore(store) };
+      return { credential: await createCredential(bundle, store), description: await describeStore(store) };
     },
   );
   const file = path.resolve(options.output);
   await writeCredentialFile(file, credential);
   const cluster =
     credential.role === 'writer' && credential.reach.to === 'cluster' ? credential.reach.name : undefined;
-  const sheet = cluster === undefined ? undefined : formatRecoverySheet(description, cluster);
+  const recoverySheet = cluster === undefined ? undefined : formatRecoverySheet(description, cluster);
   report.done(
     {
       role: credential.role,
@@ -67,11 +71,11 @@ async function writeNewKey(
       cluster: cluster ?? null,
       epoch: credential.current,
       file,
-      recoverySheet: sheet ?? null,
+      recoverySheet: recoverySheet ?? null,
     },
     () =>
       `wrote a ${describeRole(credential.role)} key for ${cluster === undefined ? 'all clusters' : `the cluster ${cluster}`} to ${file}` +
-      (sheet === undefined ? '' : `\n\n${sheet}`),
+      (recoverySheet === undefined ? '' : `\n\n${recoverySheet}`),
   );
   return 0;
 }

@@ -5,7 +5,7 @@ const named = (label: string, digits: string): ListedKeyFile => ({
   label,
   kinds: ['hybrid'],
   epoch: undefined,
-  damage: undefined,
+  unusableReason: undefined,
 });
 
 const alice = named('alice', '00112233445566aa');

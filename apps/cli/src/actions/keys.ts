@@ -24,12 +24,12 @@ import {
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode } from '../commands/command.ts';
 import { type keysAddOptions, type keysListOptions, type keysRemoveOptions } from '../commands/keys.ts';
-import { formatTime, plural } from '../output/format.ts';
+import { formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { buildStoreOpeningOptions, requireStoreId, formatStoreIdAdvice } from '../store/store-identity.ts';
-import { openOwnerBundle, readOwnerSecrets } from '../store/open-keys-from-options.ts';
+import { openMasterKeysAsOwner, readOwnerSecrets } from '../store/open-keys-from-options.ts';
 import {
-  notPostQuantumWarning,
+  buildNotPostQuantumWarning,
   type CreatedOwner,
   createOwnerKeyFile,
   toOwnerDocument,
@@ -45,7 +45,7 @@ export interface ListedKeyFile {
   /** Set for an epoch file, which gives the owners of the previous key epoch access to this one. */
   readonly epoch: number | undefined;
   /** Why the file cannot be used. Undefined if it is intact. */
-  readonly damage: string | undefined;
+  readonly unusableReason: string | undefined;
 }
 
 const KINDS: Readonly<Record<KeyFileKind, string>> = {
@@ -76,17 +76,17 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
         `${file} was created by an earlier release, so a stolen maintenance key could disable it. Create it again with \`etcd-kloset keys ${describeRole(credential.role)}\``,
       );
     }
-    credentials.push({ file, credential, isGood: credential.current >= newestEpoch });
+    credentials.push({ file, credential, isNewestEpoch: credential.current >= newestEpoch });
   }
-  for (const { damage } of files) if (damage !== undefined) report.warn(damage);
+  for (const { unusableReason } of files) if (unusableReason !== undefined) report.warn(unusableReason);
   report.answer(
     [
-      ...files.map(({ name, label, kinds, epoch, damage }) => ({
+      ...files.map(({ name, label, kinds, epoch, unusableReason }) => ({
         name,
         label: label ?? null,
         kinds,
         postQuantum: !kinds.includes('x25519'),
-        sound: damage === undefined,
+        sound: unusableReason === undefined,
         epoch: epoch ?? null,
         begins: (epoch === undefined ? undefined : epochStartTimes.get(epoch)) ?? null,
       })),
@@ -96,12 +96,12 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
       formatTable(
         [{ title: 'KEYFILE' }, { title: 'OPENS WITH' }, { title: 'STATE' }],
         [
-          ...files.map(({ name, kinds, epoch, damage }) => [
+          ...files.map(({ name, kinds, epoch, unusableReason }) => [
             name,
             epoch === undefined
               ? kinds.map((kind) => KINDS[kind]).join(', ') || '-'
               : 'the key of any remaining owner',
-            damage !== undefined
+            unusableReason !== undefined
               ? 'DAMAGED'
               : epoch === undefined
                 ? 'intact'
@@ -111,10 +111,10 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
         ],
       ),
   );
-  const damagedCount = files.filter(({ damage }) => damage !== undefined).length;
+  const damagedCount = files.filter(({ unusableReason }) => unusableReason !== undefined).length;
   const isWithoutOwner = files.every(({ epoch }) => epoch !== undefined);
   if (isWithoutOwner) report.warn('the store has no owner key file, so no backup can be restored');
-  else if (damagedCount > 0) report.warn(`${plural(damagedCount, 'key file')} cannot be used`);
+  else if (damagedCount > 0) report.warn(`${formatCountWithNoun(damagedCount, 'key file')} cannot be used`);
   return isWithoutOwner || damagedCount > 0 ? 1 : 0;
 };
 
@@ -122,10 +122,10 @@ interface ListedCredential {
   readonly file: string;
   readonly credential: Credential;
   /** Whether the key belongs to the newest epoch. */
-  readonly isGood: boolean;
+  readonly isNewestEpoch: boolean;
 }
 
-function toCredentialDocument({ file, credential, isGood: isNewestEpoch }: ListedCredential) {
+function toCredentialDocument({ file, credential, isNewestEpoch }: ListedCredential) {
   return {
     name: file,
     label: null,
@@ -138,7 +138,7 @@ function toCredentialDocument({ file, credential, isGood: isNewestEpoch }: Liste
   };
 }
 
-function toCredentialRow({ file, credential, isGood: isNewestEpoch }: ListedCredential): string[] {
+function toCredentialRow({ file, credential, isNewestEpoch }: ListedCredential): string[] {
   const { role, current: currentEpoch, issued } = credential;
   const onlyCluster =
     credential.role === 'writer' && credential.reach.to === 'cluster' ? credential.reach.name : undefined;
@@ -150,9 +150,9 @@ function toCredentialRow({ file, credential, isGood: isNewestEpoch }: ListedCred
   ];
 }
 
-function formatEpochState(begins: string | undefined): string {
-  if (begins === undefined) return 'intact';
-  return `intact, ${Date.parse(begins) > Date.now() ? 'from' : 'since'} ${formatTime(begins)}`;
+function formatEpochState(epochStartTime: string | undefined): string {
+  if (epochStartTime === undefined) return 'intact';
+  return `intact, ${Date.parse(epochStartTime) > Date.now() ? 'from' : 'since'} ${formatTime(epochStartTime)}`;
 }
 
 export function inspectKeyFile(file: StoredKeyFile): ListedKeyFile {
@@ -160,13 +160,13 @@ export function inspectKeyFile(file: StoredKeyFile): ListedKeyFile {
   const epoch = parseKeyFileEpoch(file.name);
   if (file.removalMarker !== undefined) {
     const damage = `${file.name} was removed by an owner but has reappeared, and is ignored. Remove it again`;
-    return { name: file.name, label, kinds: [], epoch, damage };
+    return { name: file.name, label, kinds: [], epoch, unusableReason: damage };
   }
   try {
     requireKeyFileMatchesDigest(file.name, file.bytes);
-    return { name: file.name, label, kinds: readRecipientKinds(file), epoch, damage: undefined };
+    return { name: file.name, label, kinds: readRecipientKinds(file), epoch, unusableReason: undefined };
   } catch (error) {
-    return { name: file.name, label, kinds: [], epoch, damage: describeError(error) };
+    return { name: file.name, label, kinds: [], epoch, unusableReason: describeError(error) };
   }
 }
 
@@ -200,7 +200,13 @@ export const keysAdd: Action<typeof keysAddOptions> = async ({
         storage,
         buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }),
       );
-      const bundle = await openOwnerBundle(store, { given: options, sourceOf, environment, report, signal });
+      const bundle = await openMasterKeysAsOwner(store, {
+        given: options,
+        sourceOf,
+        environment,
+        report,
+        signal,
+      });
       await requireNewestEpoch(store, bundle);
       const createdOwners: CreatedOwner[] = [];
       for (const owner of owners) {
@@ -210,7 +216,7 @@ export const keysAdd: Action<typeof keysAddOptions> = async ({
         await storage.put(newOwner.keyFile.name, newOwner.keyFile.bytes);
         createdOwners.push(newOwner);
       }
-      const warning = notPostQuantumWarning(createdOwners);
+      const warning = buildNotPostQuantumWarning(createdOwners);
       if (warning !== undefined) report.warn(warning);
       report.done(createdOwners.map(toOwnerDocument), () =>
         [
@@ -249,7 +255,7 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async ({
       const files = keyFileContents.map(inspectKeyFile);
       const file = findKeyFile(files, reference);
       rejectEpochKeyFile(file.name);
-      if (!files.some((otherFile) => otherFile !== file && otherFile.damage === undefined)) {
+      if (!files.some((otherFile) => otherFile !== file && otherFile.unusableReason === undefined)) {
         throw new CliError(
           'keys.last',
           `${file.name} is the last key file that can be used; without it, no backup could be restored.`,
@@ -278,7 +284,7 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async ({
  * intact key file is not enough: it may belong to another store, left by a failed `init` or planted there.
  */
 async function openWithRemainingOwner(
-  removed: string,
+  keyFileNameToRemove: string,
   remainingFiles: readonly NamedKeyFile[],
   secrets: OwnerSecrets,
   storeId: string,
@@ -289,7 +295,7 @@ async function openWithRemainingOwner(
     if (!(error instanceof KlosetStoreError)) throw error;
     throw new CliError(
       'keys.no-other-owner',
-      `${removed} was not removed, because no other key file is known to open this store: ${error.message}`,
+      `${keyFileNameToRemove} was not removed, because no other key file is known to open this store: ${error.message}`,
       {
         advice: 'Give the identity or passphrase of a remaining owner, with --key-file or --passphrase-file.',
         cause: error,

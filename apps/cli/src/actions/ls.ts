@@ -20,22 +20,22 @@ export const ls: Action<typeof lsOptions> = async (invocation) => {
   const [reference, prefixArgument] = invocation.arguments as [string, string | undefined];
   return withSnapshotView(invocation, reference, async (view) => {
     const range: KeyRange = { prefix: await resolvePrefix(view, prefixArgument, options.prefix), signal };
-    const isLong = options.long === true;
+    const isLongFormat = options.long === true;
     const count =
       options.recursive === true
-        ? await report.list(view.entries(range), {
+        ? await report.printList(view.entries(range), {
             document: toKeyDocument,
-            text: isLong
+            text: isLongFormat
               ? (entry) => `${formatSizeColumn(entry.valueSize)}${formatLongColumns(entry)}`
               : ({ latin1 }) => formatKey(latin1),
-            ...(isLong && { head: `    SIZE${LONG_TITLES}` }),
+            ...(isLongFormat && { head: `    SIZE${LONG_TITLES}` }),
           })
-        : await report.list(listFolder(view, range), {
+        : await report.printList(listFolder(view, range), {
             document: toListingItemDocument,
             text: (level) =>
               `${formatCount(level.keys).padStart(9)}  ${formatSizeColumn(level.bytes)}` +
-              (isLong ? formatLongColumns(level.entry, level.latin1) : `  ${formatKey(level.latin1)}`),
-            head: `     KEYS      SIZE${isLong ? LONG_TITLES : '  KEY'}`,
+              (isLongFormat ? formatLongColumns(level.entry, level.latin1) : `  ${formatKey(level.latin1)}`),
+            head: `     KEYS      SIZE${isLongFormat ? LONG_TITLES : '  KEY'}`,
           });
     if (count === 0)
       report.note(
@@ -68,8 +68,8 @@ const LONG_TITLES = '     REVISION  VERSION  LEASE             KEY';
 /** @param latin1 the key to display, which for a folder is its prefix */
 function formatLongColumns(entry: KeyEntry | undefined, latin1 = entry?.latin1 ?? ''): string {
   const { modRevision = '-', version = '-', lease = 0n } = entry ?? {};
-  const numbers = `${String(modRevision).padStart(11)}  ${String(version).padStart(7)}`;
-  return `  ${numbers}  ${(formatLeaseId(lease) ?? '-').padEnd(16)}  ${formatKey(latin1)}`;
+  const revisionAndVersionColumns = `${String(modRevision).padStart(11)}  ${String(version).padStart(7)}`;
+  return `  ${revisionAndVersionColumns}  ${(formatLeaseId(lease) ?? '-').padEnd(16)}  ${formatKey(latin1)}`;
 }
 
 function formatSizeColumn(bytes: number): string {

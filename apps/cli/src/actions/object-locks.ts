@@ -10,7 +10,7 @@ import {
 import { type Storage } from '@etcd-kloset/storage';
 import { type Action } from '../commands/command.ts';
 import { type locksExtendOptions, type locksListOptions } from '../commands/object-locks.ts';
-import { formatBytes, formatTime, plural } from '../output/format.ts';
+import { formatBytes, formatTime, formatCountWithNoun } from '../output/format.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
 import { withStorage } from '../store/with-storage.ts';
@@ -58,22 +58,29 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
     const keyContext = { given: options, sourceOf, environment, report, signal };
     const ring = await openGivenKeyIfAny(store, 'keep', keyContext);
     const cluster = options.cluster && (await resolveClusterFolder(storage, options.cluster, ring));
-    const extension = await extendLocks(store, { days, cluster, ring, signal });
-    const { before: initialSurvey, until, extended, enough, failed, reason } = extension;
+    const extensionResult = await extendLocks(store, { days, cluster, ring, signal });
+    const {
+      before: initialSurvey,
+      until,
+      extended: extendedCount,
+      enough: alreadyLockedCount,
+      failed,
+      reason,
+    } = extensionResult;
     report.answer(
       {
         store: storage.url,
         days,
         until: until.toISOString(),
-        extended,
-        enough,
+        extended: extendedCount,
+        enough: alreadyLockedCount,
         failed: { ...failed, reason: reason ?? null },
         before: toLockSurveyDocument(initialSurvey),
       },
       () =>
         [
           ...formatLockSurvey(initialSurvey, options.cluster),
-          `extended until ${formatTime(until.toISOString())}: ${extended}; already locked for more than half of ${plural(days, 'day')}: ${enough}`,
+          `extended until ${formatTime(until.toISOString())}: ${extendedCount}; already locked for more than half of ${formatCountWithNoun(days, 'day')}: ${alreadyLockedCount}`,
           ...formatObjectList(failed, `could not be locked (${reason ?? 'unknown reason'})`),
         ].join('\n'),
     );
@@ -83,7 +90,7 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
 /** Returns the lock period from the store URL, or else the bucket's default. */
 async function getDefaultLockDays(storage: Storage, signal: AbortSignal): Promise<number> {
   const lock = requireLockSupport(storage);
-  const days = lock.requestedTerms?.days ?? (await lock.verify({ signal })).byDefault?.days;
+  const days = lock.requestedTerms?.days ?? (await lock.verifyEnforcement({ signal })).byDefault?.days;
   if (days !== undefined) return days;
   throw new UsageError(
     'The lock period is missing: neither the store URL nor the bucket sets one.',
@@ -91,8 +98,12 @@ async function getDefaultLockDays(storage: Storage, signal: AbortSignal): Promis
   );
 }
 
-function toLockSurveyDocument({ soonest, latest, ...survey }: LockSurvey) {
-  return { ...survey, soonest: soonest?.toISOString() ?? null, latest: latest?.toISOString() ?? null };
+function toLockSurveyDocument({ soonest: earliestExpiry, latest: latestExpiry, ...survey }: LockSurvey) {
+  return {
+    ...survey,
+    soonest: earliestExpiry?.toISOString() ?? null,
+    latest: latestExpiry?.toISOString() ?? null,
+  };
 }
 
 /** Whether all records are readable and every object that they need exists. */
@@ -104,26 +115,32 @@ function formatLockSurvey(survey: LockSurvey, cluster: string | undefined): stri
   const {
     objects,
     bytes,
-    locked,
+    locked: lockedCount,
     unlocked,
-    unknown,
+    unknown: objectsWithUnknownLockMode,
     soonest: earliestExpiry,
     latest: latestExpiry,
     missing,
-    doubtful,
+    doubtful: deletedOrOverwrittenObjects,
     unreadable,
   } = survey;
   return [
-    `${plural(objects, 'object')} (${formatBytes(bytes)}) needed by snapshots${cluster === undefined ? '' : ` of ${cluster}`}: ${locked} locked, ${unlocked.count} unlocked`,
+    `${formatCountWithNoun(objects, 'object')} (${formatBytes(bytes)}) needed by snapshots${cluster === undefined ? '' : ` of ${cluster}`}: ${lockedCount} locked, ${unlocked.count} unlocked`,
     ...(earliestExpiry === undefined || latestExpiry === undefined
       ? []
       : [
           `the first lock expires ${formatTime(earliestExpiry.toISOString())}, the last ${formatTime(latestExpiry.toISOString())}`,
         ]),
-    ...formatObjectList(unknown, 'locked in a mode that this version does not know, and counted as locked'),
+    ...formatObjectList(
+      objectsWithUnknownLockMode,
+      'locked in a mode that this version does not know, and counted as locked',
+    ),
     ...formatObjectList(missing, 'needed but missing'),
     ...formatObjectList(unreadable, 'unreadable, so the objects that the snapshot needs are unknown'),
-    ...formatObjectList(doubtful, 'suspicious: deleted, overwritten or undeleted; see `etcd-kloset check`'),
+    ...formatObjectList(
+      deletedOrOverwrittenObjects,
+      'suspicious: deleted, overwritten or undeleted; see `etcd-kloset check`',
+    ),
   ];
 }
 

@@ -28,7 +28,7 @@ export const unpin: Action<typeof unpinOptions> = async (invocation) => {
   const { options, arguments: positional, report } = invocation;
   const [reference] = positional as [string];
   return withStore<ExitCode>(invocation, 'keep', async (store, ring) => {
-    ring.keeperKey(ring.epoch);
+    ring.maintenancePrivateKey(ring.epoch);
     const { cluster, id } = await findNamedSnapshot(store, ring, reference, options.cluster);
     await unpinSnapshot(cluster, id);
     // --json: with --undo

@@ -9,7 +9,7 @@ import {
 } from '@etcd-kloset/kloset';
 import type { Action, ExitCode } from '../commands/command.ts';
 import type { pruneOptions } from '../commands/forget.ts';
-import { formatBytes, formatTime, plural } from '../output/format.ts';
+import { formatBytes, formatTime, formatCountWithNoun } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
 import { withStore } from '../store/with-store.ts';
 import { type OptionValues } from '../options/option.ts';
@@ -45,8 +45,8 @@ export async function runPrune(
     signal,
   });
   const namedClusters = await listClusters(store, ring);
-  const names = new Map(namedClusters.map((each) => [each.cluster.id, each.name]));
-  const getClusterName = ({ cluster: id }: PrunedCluster): string => names.get(id) ?? id;
+  const clusterNamesById = new Map(namedClusters.map((each) => [each.cluster.id, each.name]));
+  const getClusterName = ({ cluster: id }: PrunedCluster): string => clusterNamesById.get(id) ?? id;
   for (const prunedCluster of clusters) {
     for (const warning of prunedCluster.warnings)
       if (warning !== prunedCluster.stopped?.message) report.warn(warning);
@@ -62,22 +62,35 @@ export async function runPrune(
       clusters: clusters.map((each) => toPrunedDocument(each, getClusterName(each))),
     },
     lines: clusters.flatMap((each) => formatClusterPruneResult(each, getClusterName(each), dryRun === true)),
-    exitCode: (clusters.some(({ stopped }) => stopped !== undefined) ? 1 : 0) satisfies ExitCode as ExitCode,
+    exitCode: (clusters.some(({ stopped: stopError }) => stopError !== undefined)
+      ? 1
+      : 0) satisfies ExitCode as ExitCode,
   };
 }
 
 function toPrunedDocument(
-  { removed, kept, followed, freed, waiting, stopped, warnings }: PrunedCluster,
+  {
+    removed,
+    kept: keptForgottenSnapshots,
+    followed: changeLogObjectCount,
+    freed,
+    waiting: deferredDeletions,
+    stopped: stopError,
+    warnings,
+  }: PrunedCluster,
   cluster: string,
 ) {
   return {
     cluster,
     removed,
-    kept,
-    followed,
+    kept: keptForgottenSnapshots,
+    followed: changeLogObjectCount,
     freed,
-    waiting: waiting.map(({ from, ...each }) => ({ ...each, from: from?.toISOString() ?? null })),
-    stopped: stopped === undefined ? null : { code: stopped.code, message: stopped.message },
+    waiting: deferredDeletions.map(({ from: deletableFrom, ...each }) => ({
+      ...each,
+      from: deletableFrom?.toISOString() ?? null,
+    })),
+    stopped: stopError === undefined ? null : { code: stopError.code, message: stopError.message },
     warnings,
   };
 }
@@ -89,20 +102,28 @@ const DEFERRAL_REASONS: Readonly<Record<DeferredDeletions['why'], string>> = {
 };
 
 function formatClusterPruneResult(
-  { removed, kept, followed, freed, waiting }: PrunedCluster,
+  {
+    removed,
+    kept: keptForgottenSnapshots,
+    followed: changeLogObjectCount,
+    freed,
+    waiting: deferredDeletions,
+  }: PrunedCluster,
   name: string,
   dryRun: boolean,
 ): string[] {
   const dryRunPrefix = dryRun ? 'would be ' : '';
   return [
-    `${name}: ${plural(removed.length, 'snapshot')} ${dryRunPrefix}removed, ${plural(freed.objects, 'object')} (${formatBytes(freed.bytes)}) ${dryRunPrefix}freed`,
-    ...(followed === 0 ? [] : [`  including ${plural(followed, 'change-log object')}`]),
-    ...waiting.map(
-      ({ why, objects, bytes, from }) =>
-        `  ${plural(objects, 'object')} (${formatBytes(bytes)}) kept ${DEFERRAL_REASONS[why]}` +
-        (from === undefined ? '' : `; deletable from ${formatTime(from.toISOString())}`),
+    `${name}: ${formatCountWithNoun(removed.length, 'snapshot')} ${dryRunPrefix}removed, ${formatCountWithNoun(freed.objects, 'object')} (${formatBytes(freed.bytes)}) ${dryRunPrefix}freed`,
+    ...(changeLogObjectCount === 0
+      ? []
+      : [`  including ${formatCountWithNoun(changeLogObjectCount, 'change-log object')}`]),
+    ...deferredDeletions.map(
+      ({ why, objects, bytes, from: deletableFrom }) =>
+        `  ${formatCountWithNoun(objects, 'object')} (${formatBytes(bytes)}) kept ${DEFERRAL_REASONS[why]}` +
+        (deletableFrom === undefined ? '' : `; deletable from ${formatTime(deletableFrom.toISOString())}`),
     ),
-    ...kept.map(
+    ...keptForgottenSnapshots.map(
       ({ snapshot, reasons }) => `  ${snapshot} is forgotten but not deleted: ${reasons.join(', ')}`,
     ),
   ];

@@ -15,7 +15,7 @@ import {
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type repairOptions } from '../commands/repair.ts';
 import { toLossDocument } from '../output/snapshot-json.ts';
-import { formatCount, plural } from '../output/format.ts';
+import { formatCount, formatCountWithNoun } from '../output/format.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { withStore } from '../store/with-store.ts';
 
@@ -46,21 +46,26 @@ export const repair: Action<typeof repairOptions> = async (invocation) => {
     async (store, ring) => {
       const clusters = await listClusters(store, ring);
       const runRepair = (from?: Store): Promise<Outcome> => repairUntilDone(store, ring, from, invocation);
-      const { from } = options;
+      const { from: sourceStoreUrl } = options;
       return {
         names: new Map(clusters.map(({ cluster, name }) => [cluster.id, name])),
         outcome:
-          from === undefined
+          sourceStoreUrl === undefined
             ? await runRepair()
             : await withStorage(
-                from,
+                sourceStoreUrl,
                 { report, signal, retryTimeoutMs: options.retryTimeout },
                 async (storage) => runRepair(await openStore(storage)),
               ),
       };
     },
   );
-  const { done: completedSteps, failed: failedSteps, planned: plannedSteps, left } = outcome;
+  const {
+    done: completedSteps,
+    failed: failedSteps,
+    planned: plannedSteps,
+    left: unrepairedObjects,
+  } = outcome;
   for (const { step, error } of failedSteps) report.warn(`${step.object}: ${describeError(error)}`);
   const toStepDocument = (step: RepairStep) => toRepairStepDocument(step, clusterNamesById);
   report.answer(
@@ -71,11 +76,11 @@ export const repair: Action<typeof repairOptions> = async (invocation) => {
         error: describeError(error),
       })),
       planned: plannedSteps.map(toStepDocument),
-      left,
+      left: unrepairedObjects,
     },
     () => formatRepairResult(outcome),
   );
-  return failedSteps.length + plannedSteps.length + left.length === 0 ? 0 : 1;
+  return failedSteps.length + plannedSteps.length + unrepairedObjects.length === 0 ? 0 : 1;
 };
 
 function optionSourceIgnoringLimitedKeys(
@@ -103,15 +108,16 @@ async function repairUntilDone(
       readAll: options.readAll === true && round === 1,
       progress: (progress) => report.progress({ stage: 'check', ...progress }),
     });
-    const { steps, left } = plan;
+    const { steps, left: unrepairedObjects } = plan;
     if (steps.length === 0 || round > MAX_ROUNDS)
-      return { done: completedSteps, failed: [], planned: steps, left };
+      return { done: completedSteps, failed: [], planned: steps, left: unrepairedObjects };
     if (options.yes !== true) {
-      if (ask === undefined) return { done: completedSteps, failed: [], planned: steps, left };
+      if (ask === undefined)
+        return { done: completedSteps, failed: [], planned: steps, left: unrepairedObjects };
       report.explain(['Repair plan:', ...steps.map((step) => `  ${formatStep(step)}`)].join('\n'));
       const answer = await ask('Continue? Type yes: ');
       if (answer.trim().toLowerCase() !== 'yes')
-        return { done: completedSteps, failed: [], planned: steps, left };
+        return { done: completedSteps, failed: [], planned: steps, left: unrepairedObjects };
     }
     const result = await repairStore(plan, { from: sourceStore, signal }, (step) => {
       report.note(formatStep(step));
@@ -119,7 +125,7 @@ async function repairUntilDone(
     completedSteps.push(...result.done);
     // Stop if a step failed, because another round would fail in the same way.
     if (result.failed.length > 0)
-      return { done: completedSteps, failed: [...result.failed], planned: [], left };
+      return { done: completedSteps, failed: [...result.failed], planned: [], left: unrepairedObjects };
   }
 }
 
@@ -143,9 +149,9 @@ function formatStep(step: RepairStep): string {
     case 'put back':
       return `restore ${object} from its intact copy in the ${step.from}`;
     case 'make table':
-      return `rebuild ${object} from ${plural(step.sections.length, 'chunk')}`;
+      return `rebuild ${object} from ${formatCountWithNoun(step.sections.length, 'chunk')}`;
     case 'make chunk':
-      return `rebuild ${object}: ${formatCount(step.rebuild.found)} of ${plural(step.rebuild.rows.length, 'row')} are in other chunks`;
+      return `rebuild ${object}: ${formatCount(step.rebuild.found)} of ${formatCountWithNoun(step.rebuild.rows.length, 'row')} are in other chunks`;
     case 'mark incomplete':
       return `mark snapshot ${parseObjectName(object).id} as incomplete: it has permanently lost ${describeLoss(step.loss)}${formatLostKeys(step.keys)}`;
     case 'mark whole':
@@ -164,7 +170,7 @@ function formatLostKeys(keys: readonly Uint8Array[]): string {
   return `, affecting the keys ${shownKeys.join(', ')}${omittedCount > 0 ? ` and ${formatCount(omittedCount)} more` : ''}`;
 }
 
-function formatRepairResult({ done, failed, planned, left }: Outcome): string {
+function formatRepairResult({ done, failed, planned, left: unrepairedObjects }: Outcome): string {
   return [
     ...(planned.length === 0
       ? []
@@ -173,12 +179,12 @@ function formatRepairResult({ done, failed, planned, left }: Outcome): string {
           ...planned.map((step) => `  ${formatStep(step)}`),
           'Add --yes to run them.',
         ]),
-    ...left.map(({ object, why }) => `not repaired: ${object}\n  ${why}`),
-    ...(done.length === 0 ? [] : [`repaired: ${plural(done.length, 'step')} done`]),
+    ...unrepairedObjects.map(({ object, why }) => `not repaired: ${object}\n  ${why}`),
+    ...(done.length === 0 ? [] : [`repaired: ${formatCountWithNoun(done.length, 'step')} done`]),
     ...(failed.length === 0
       ? []
-      : [`${plural(failed.length, 'step')} failed: see above, then run repair again`]),
-    ...(done.length + failed.length + planned.length + left.length === 0
+      : [`${formatCountWithNoun(failed.length, 'step')} failed: see above, then run repair again`]),
+    ...(done.length + failed.length + planned.length + unrepairedObjects.length === 0
       ? ['there is no known damage to repair; `etcd-kloset check` searches for more']
       : []),
   ].join('\n');

@@ -1,9 +1,13 @@
 import path from 'node:path';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type DataDirPlan } from '@etcd-kloset/restore';
-import { commandsWithoutEtcdutl, nextSteps, buildOtherMemberCommands } from './restore-advice.ts';
+import {
+  buildContainerRestoreCommands,
+  listNextStepsForDataDir,
+  buildOtherMemberCommands,
+} from './restore-advice.ts';
 
-type Options = Parameters<typeof commandsWithoutEtcdutl>[1];
+type Options = Parameters<typeof buildContainerRestoreCommands>[1];
 
 const STORE_ID = '0123456789abcdef'.repeat(2);
 
@@ -57,7 +61,9 @@ describe('buildOtherMemberCommands', () => {
     expect(buildOtherMemberCommands(restorePoint, plan, options)[0]!.command).toContain(
       ' --revision 42 --data-dir ',
     );
-    expect(commandsWithoutEtcdutl(restorePoint, options).join('\n')).toContain(' --revision 42 --key-file ');
+    expect(buildContainerRestoreCommands(restorePoint, options).join('\n')).toContain(
+      ' --revision 42 --key-file ',
+    );
   });
 
   it('uses absolute paths for the store and the key, because the command runs on another host', () => {
@@ -87,15 +93,17 @@ describe('buildOtherMemberCommands', () => {
 
 describe('nextSteps', () => {
   it('mentions the other members, alarms and the Kubernetes API servers where they apply', () => {
-    const steps = nextSteps(snapshot(5), plan, [{ memberId: 'a', alarm: 'NOSPACE' }]).join('\n');
+    const steps = listNextStepsForDataDir(snapshot(5), plan, [{ memberId: 'a', alarm: 'NOSPACE' }]).join(
+      '\n',
+    );
     expect(steps).toMatch(/other members[\s\S]*Start etcd[\s\S]*alarm disarm[\s\S]*API servers/);
-    expect(nextSteps(snapshot(0), plan, []).join('\n')).not.toMatch(/API server|alarm/);
+    expect(listNextStepsForDataDir(snapshot(0), plan, []).join('\n')).not.toMatch(/API server|alarm/);
   });
 });
 
-describe('commandsWithoutEtcdutl', () => {
+describe('buildContainerRestoreCommands', () => {
   it('restores a file first, then runs etcdctl from the Kubernetes etcd image', () => {
-    const commands = commandsWithoutEtcdutl(snapshot(5), { ...options, name: 'm1' }).join('\n');
+    const commands = buildContainerRestoreCommands(snapshot(5), { ...options, name: 'm1' }).join('\n');
     expect(commands).toContain(`--store /srv/backups --store-id ${STORE_ID}`);
     expect(commands).toContain('--output /var/lib/20261124t203716661z-e0c66143.db');
     expect(commands).toMatch(
@@ -108,13 +116,15 @@ describe('commandsWithoutEtcdutl', () => {
   });
 
   it('mounts the WAL directory into the container', () => {
-    const commands = commandsWithoutEtcdutl(snapshot(0), { ...options, walDir: '/fast/wal' }).join('\n');
+    const commands = buildContainerRestoreCommands(snapshot(0), { ...options, walDir: '/fast/wal' }).join(
+      '\n',
+    );
     expect(commands).toMatch(/--mount type=bind,src=\/fast,dst=\/log,\S+ "\$IMAGE".* --wal-dir=\/log\/wal/);
   });
 
   it("passes the member's peer URLs to the tool", () => {
     const initialCluster = 'm1=https://10.0.0.1:2380,m2=https://10.0.0.2:2380';
-    const commands = commandsWithoutEtcdutl(snapshot(0), { ...options, name: 'm2', initialCluster });
+    const commands = buildContainerRestoreCommands(snapshot(0), { ...options, name: 'm2', initialCluster });
     expect(commands.join('\n')).toContain(
       `--name=m2 --initial-cluster=${initialCluster} --initial-cluster-token=`,
     );
@@ -124,7 +134,7 @@ describe('commandsWithoutEtcdutl', () => {
   it('bumps the revision only for Kubernetes, and uses etcdutl from etcd 3.6 on', () => {
     const newer = snapshot(0);
     const { summary } = newer;
-    const commands = commandsWithoutEtcdutl(
+    const commands = buildContainerRestoreCommands(
       { ...newer, summary: { ...summary, etcd: { ...summary.etcd, version: '3.6.5' } } },
       options,
     ).join('\n');

@@ -16,7 +16,7 @@ import { type Invocation } from '../commands/command.ts';
 import { type restoreOptions } from '../commands/restore.ts';
 import { type OptionValues } from '../options/option.ts';
 import { formatCount } from '../output/format.ts';
-import { shellCommand } from '../output/shell-command.ts';
+import { formatShellCommand } from '../output/shell-command.ts';
 import { buildOwnerKeyArguments, buildStoreArguments } from '../store/open-keys-from-options.ts';
 import { PROGRAM } from '../version.ts';
 
@@ -34,9 +34,9 @@ function buildRevisionArguments({
   return original === undefined ? [] : ['--revision', String(summary.revision)];
 }
 
-function buildPrefixArguments({ below, prefix }: RestoreOptions): string[] {
-  if (below === undefined) return [];
-  return prefix === true ? [below, '--prefix'] : [below];
+function buildPrefixArguments({ below: prefixArgument, prefix: isPlainPrefix }: RestoreOptions): string[] {
+  if (prefixArgument === undefined) return [];
+  return isPlainPrefix === true ? [prefixArgument, '--prefix'] : [prefixArgument];
 }
 
 /**
@@ -51,10 +51,10 @@ export function buildOtherMemberCommands(
   const { summary } = snapshot;
   const { initialCluster } = plan;
   if (initialCluster === undefined) return [];
-  const names = [...initialCluster.keys()].filter((name) => name !== plan.name);
-  return names.map((name) => ({
+  const otherMemberNames = [...initialCluster.keys()].filter((name) => name !== plan.name);
+  return otherMemberNames.map((name) => ({
     name,
-    command: shellCommand([
+    command: formatShellCommand([
       PROGRAM,
       'restore',
       summary.id,
@@ -84,7 +84,7 @@ function buildLocationArguments(
 }
 
 /** Returns the steps that remain after the data directory has been restored. */
-export function nextSteps(
+export function listNextStepsForDataDir(
   { summary, keySubset }: Pick<OpenedSnapshot, 'summary' | 'keySubset'>,
   plan: DataDirPlan,
   alarms: readonly StoredAlarm[],
@@ -99,13 +99,13 @@ export function nextSteps(
   return [
     ...(rootOwnedFolders.length > 0
       ? [
-          `If etcd does not run as root, change the owner of the files: ${shellCommand(['chown', '-R', 'etcd:', ...rootOwnedFolders.map(({ path: folder }) => folder)])}`,
+          `If etcd does not run as root, change the owner of the files: ${formatShellCommand(['chown', '-R', 'etcd:', ...rootOwnedFolders.map(({ path: folder }) => folder)])}`,
         ]
       : []),
     ...(hasOtherMembers
       ? ['Run the commands above on the other members, then start all of them at about the same time.']
       : []),
-    `Start etcd: ${shellCommand(['etcd', '--name', name, '--data-dir', plan.dataDir.path, ...(plan.walDir === undefined ? [] : ['--wal-dir', plan.walDir.path])])} … with its own URLs and certificates` +
+    `Start etcd: ${formatShellCommand(['etcd', '--name', name, '--data-dir', plan.dataDir.path, ...(plan.walDir === undefined ? [] : ['--wal-dir', plan.walDir.path])])} … with its own URLs and certificates` +
       (isKubernetes ? ' (a static pod starts when its manifest is back in /etc/kubernetes/manifests).' : '.'),
     ...(alarms.length > 0
       ? ['Review the restored alarms: etcdctl alarm list; then etcdctl alarm disarm.']
@@ -134,7 +134,7 @@ export function nextSteps(
  * the tool from the etcd image. Up to 3.5, the Kubernetes etcd image may lack etcdutl, but its etcdctl can
  * restore. From 3.6 on, etcdctl cannot restore, and the image has etcdutl.
  */
-export function commandsWithoutEtcdutl(
+export function buildContainerRestoreCommands(
   snapshot: Pick<OpenedSnapshot, 'summary' | 'cluster' | 'original'>,
   options: RestoreOptions,
 ): string[] {
@@ -165,13 +165,13 @@ export function commandsWithoutEtcdutl(
     ...buildOwnerKeyArguments(options),
     ...['--output', file],
   ];
-  const bindMountArguments = (folder: string, containerPath: string): string[] => [
+  const buildBindMountArguments = (folder: string, containerPath: string): string[] => [
     '--mount',
     `type=bind,src=${folder},dst=${containerPath},options=rbind:rw`,
   ];
   const mounts = [
-    ...bindMountArguments(parent, '/restore'),
-    ...(walDir ? bindMountArguments(path.dirname(walDir), '/log') : []),
+    ...buildBindMountArguments(parent, '/restore'),
+    ...(walDir ? buildBindMountArguments(path.dirname(walDir), '/log') : []),
   ];
   return [
     `Or run ${tool} from the etcd image on a control-plane host (see: crictl images | grep etcd)${
@@ -179,10 +179,10 @@ export function commandsWithoutEtcdutl(
         ? '; it must be 3.5.10 or later'
         : "; if the image lacks it, use etcd's own release image"
     }:`,
-    `  ${shellCommand(restoreToFileCommand)}`,
+    `  ${formatShellCommand(restoreToFileCommand)}`,
     "  IMAGE=$(ctr --namespace k8s.io images list --quiet | grep -m1 '/etcd:')",
-    `  ctr --namespace k8s.io run --rm --env ETCDCTL_API=3 ${shellCommand(mounts)} "$IMAGE" restore ${shellCommand(containerCommand)}`,
-    `  rm ${shellCommand([file])}`,
+    `  ctr --namespace k8s.io run --rm --env ETCDCTL_API=3 ${formatShellCommand(mounts)} "$IMAGE" restore ${formatShellCommand(containerCommand)}`,
+    `  rm ${formatShellCommand([file])}`,
     ...((containerCommand.find((word) => word.startsWith('--initial-cluster=')) ?? '').includes(',')
       ? [
           'Repeat this on the other members, with their own --name and --initial-advertise-peer-urls and the same token.',

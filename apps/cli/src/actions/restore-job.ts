@@ -7,7 +7,11 @@ import { restoreTenant } from '../restore-job/restore-tenant.ts';
 import { verifyRestoredCluster } from '../restore-job/verify-restored-cluster.ts';
 import { UsageError } from '../usage-error.ts';
 
-export const restoreJob: Action<typeof restoreJobOptions> = async ({ arguments: [json], report, signal }) => {
+export const runRestoreJob: Action<typeof restoreJobOptions> = async ({
+  arguments: [json],
+  report,
+  signal,
+}) => {
   const task = parseTask(json!);
   const context = { report, signal };
   const result = await (task.task === 'fill-volume'

@@ -12,7 +12,7 @@ import { CliError } from '../cli-error.ts';
 import { type Invocation } from '../commands/command.ts';
 import { type restorePointsOptions } from '../commands/restore-points.ts';
 import { formatCount, formatTime } from '../output/format.ts';
-import { shellCommand } from '../output/shell-command.ts';
+import { formatShellCommand } from '../output/shell-command.ts';
 import { formatFields } from '../output/table.ts';
 import { buildOwnerKeyArguments, buildStoreArguments } from '../store/open-keys-from-options.ts';
 import { PROGRAM } from '../version.ts';
@@ -99,29 +99,31 @@ export function printTimeLookup(
   at: Date,
   invocation: RestorePointsInvocation,
 ): void {
-  const neighbours = catalogs.map((catalog) => findRestorePointsAroundTime(catalog, at, invocation));
-  invocation.report.answer(neighbours, () => neighbours.map(formatRestorePointsAroundTime).join('\n\n'));
+  const pointsAroundTime = catalogs.map((catalog) => findRestorePointsAroundTime(catalog, at, invocation));
+  invocation.report.answer(pointsAroundTime, () =>
+    pointsAroundTime.map(formatRestorePointsAroundTime).join('\n\n'),
+  );
 }
 
 function findRestorePointsAroundTime(
-  { intact, ranges }: RestorePointCatalog,
+  { intact: intactSnapshots, ranges }: RestorePointCatalog,
   at: Date,
   invocation: RestorePointsInvocation,
 ) {
-  const snapshotBefore = intact.findLast(({ time }) => Date.parse(time) <= at.getTime());
-  const snapshotAfter = intact.find(({ time }) => Date.parse(time) > at.getTime());
+  const snapshotBefore = intactSnapshots.findLast(({ time }) => Date.parse(time) <= at.getTime());
+  const snapshotAfter = intactSnapshots.find(({ time }) => Date.parse(time) > at.getTime());
   const timelineRanges = ranges.filter(({ timeline }) =>
     timeline.snapshots.some((each) => each === snapshotBefore),
   );
-  const point =
+  const revisionAtTime =
     timelineRanges[0] && Date.parse(snapshotBefore!.time) < at.getTime()
       ? findRevisionAtTime(timelineRanges[0].timeline, at)
       : undefined;
-  const base = point && chooseBaseSnapshot(timelineRanges, point.revision);
+  const baseSnapshot = revisionAtTime && chooseBaseSnapshot(timelineRanges, revisionAtTime.revision);
   const areSnapshotsOnSameTimeline =
     timelineRanges[0]?.timeline.snapshots.some((each) => each === snapshotAfter) === true;
   return {
-    cluster: intact[0]!.cluster,
+    cluster: intactSnapshots[0]!.cluster,
     at: at.toISOString(),
     before:
       snapshotBefore === undefined
@@ -133,13 +135,17 @@ function findRestorePointsAroundTime(
             command: buildRestoreCommand(snapshotBefore, [], invocation),
           },
     followed:
-      point === undefined || base === undefined
+      revisionAtTime === undefined || baseSnapshot === undefined
         ? null
         : {
-            revision: point.revision,
-            written: point.written.toISOString(),
-            uncertainUpTo: point.uncertainUpTo ?? null,
-            command: buildRestoreCommand(base, ['--revision', String(point.revision)], invocation),
+            revision: revisionAtTime.revision,
+            written: revisionAtTime.written.toISOString(),
+            uncertainUpTo: revisionAtTime.uncertainUpTo ?? null,
+            command: buildRestoreCommand(
+              baseSnapshot,
+              ['--revision', String(revisionAtTime.revision)],
+              invocation,
+            ),
           },
     after:
       snapshotAfter === undefined
@@ -166,13 +172,13 @@ function formatRestorePointsAroundTime({
   cluster,
   at,
   before,
-  followed,
+  followed: changeLogPoint,
   after,
 }: ReturnType<typeof findRestorePointsAroundTime>): string {
   const uncertaintyNote =
-    followed?.uncertainUpTo === null || followed === null
+    changeLogPoint?.uncertainUpTo === null || changeLogPoint === null
       ? ''
-      : `; revisions up to ${formatCount(followed.uncertainUpTo)} may also be from before that time`;
+      : `; revisions up to ${formatCount(changeLogPoint.uncertainUpTo)} may also be from before that time`;
   return [
     `${cluster} at ${formatTime(at)}`,
     formatFields([
@@ -184,9 +190,9 @@ function formatRestorePointsAroundTime({
       ],
       [
         'change log',
-        followed === null
+        changeLogPoint === null
           ? undefined
-          : `revision ${formatCount(followed.revision)}, written ${formatTime(followed.written)}${uncertaintyNote}\n${followed.command}`,
+          : `revision ${formatCount(changeLogPoint.revision)}, written ${formatTime(changeLogPoint.written)}${uncertaintyNote}\n${changeLogPoint.command}`,
       ],
       [
         'snapshot after',
@@ -216,7 +222,7 @@ function buildRestoreCommand(
   { options, arguments: prefixArguments }: RestorePointsInvocation,
 ): string {
   const ownerKeyArguments = buildOwnerKeyArguments(options);
-  return shellCommand([
+  return formatShellCommand([
     ...[
       PROGRAM,
       'restore',

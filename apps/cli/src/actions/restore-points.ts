@@ -12,7 +12,7 @@ import { getRevisionRange } from '@etcd-kloset/restore';
 import { type Action } from '../commands/command.ts';
 import { type restorePointsOptions } from '../commands/restore-points.ts';
 import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
-import { formatCount, formatTime, plural } from '../output/format.ts';
+import { formatCount, formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { parsePrefixArgument } from '../store/prefix-argument.ts';
 import { withStore } from '../store/with-store.ts';
@@ -27,7 +27,7 @@ import { reportUnreadable } from './report-unreadable.ts';
 
 type ClusterCatalog = RestorePointCatalog & { readonly cluster: Cluster };
 
-export const listRestorePoints: Action<typeof restorePointsOptions> = async (invocation) => {
+export const printRestorePoints: Action<typeof restorePointsOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const { at, revision } = options;
   if (at !== undefined && revision !== undefined)
@@ -43,7 +43,10 @@ export const listRestorePoints: Action<typeof restorePointsOptions> = async (inv
     const listsChanges = at === undefined && revision === undefined && prefix !== undefined;
     // An incomplete snapshot cannot be restored, but it still shows changes.
     const catalogs = clusterCatalogs
-      .filter(({ counting, intact }) => (listsChanges ? counting : intact).length > 0)
+      .filter(
+        ({ counting: validSnapshots, intact: intactSnapshots }) =>
+          (listsChanges ? validSnapshots : intactSnapshots).length > 0,
+      )
       .sort((a, b) => (a.counting[0]!.cluster < b.counting[0]!.cluster ? -1 : 1));
     if (catalogs.length === 0) report.note('there are no restorable snapshots');
     if (at !== undefined) printTimeLookup(catalogs, at, invocation);
@@ -116,7 +119,7 @@ function describeLargestDeletion(changes: readonly PrefixChanges[]): string {
     .at(-1)!;
   if (largestDeletion === undefined) return '';
   const { revision, keys } = largestDeletion;
-  return `\n\nThe largest deletion removed ${plural(keys, 'key')} at revision ${formatCount(revision)}. The state just before it is snapshot ${summary.id} with --revision ${revision - 1}.`;
+  return `\n\nThe largest deletion removed ${formatCountWithNoun(keys, 'key')} at revision ${formatCount(revision)}. The state just before it is snapshot ${summary.id} with --revision ${revision - 1}.`;
 }
 
 function printRestorableRanges(ranges: readonly RestorePoints[], { report }: RestorePointsInvocation): void {

@@ -117,7 +117,7 @@ async function writeHistory(hours: number): Promise<void> {
       { description, rows: { bytes, lengths: Uint32Array.of(bytes.length), tombstones: Uint8Array.of(0) } },
       clock.now,
     );
-    await writer.settle();
+    await writer.waitForBackgroundUploads();
   }
 }
 

@@ -27,7 +27,7 @@ import {
 import { allowYoungGenerationGrowth, limitYoungGeneration } from '../gc-tuning.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type restoreOptions } from '../commands/restore.ts';
-import { formatBytes, formatCount, formatHash, plural } from '../output/format.ts';
+import { formatBytes, formatCount, formatHash, formatCountWithNoun } from '../output/format.ts';
 import { formatFields } from '../output/table.ts';
 import { rejectRevisionWithTime } from '../store/resolve-restore-point.ts';
 import { parsePrefixArgument } from '../store/prefix-argument.ts';
@@ -36,10 +36,10 @@ import { buildPostRetrievalRestoreArgs } from '../thaw/later-restore.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
 import {
   listNextStepsForFile,
-  commandsWithoutEtcdutl,
+  buildContainerRestoreCommands,
   chooseSnapshotFileBumpOptions,
   listStepsBeforeStart,
-  nextSteps,
+  listNextStepsForDataDir,
   buildOtherMemberCommands,
   formatRestoredRevision,
 } from './restore-advice.ts';
@@ -65,9 +65,9 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
 
     // Validate the target first, so that a mistake does not surface after hours of waiting for cold storage.
     const { output, dataDir, thawPlan } = options;
-    const fileBump = output === undefined ? undefined : chooseSnapshotFileBumpOptions(invocation);
+    const fileBumpOptions = output === undefined ? undefined : chooseSnapshotFileBumpOptions(invocation);
     if (output !== undefined && thawPlan !== true) await requireOutputDoesNotExist(output);
-    if (fileBump?.isInFile === true) requireNotOpaqueForBump(snapshot.summary);
+    if (fileBumpOptions?.isInFile === true) requireNotOpaqueForBump(snapshot.summary);
     if (dataDir !== undefined && thawPlan !== true)
       await planDataDirWithEtcdutlFallback(snapshot, dataDir, invocation);
     const laterRestoreArguments = buildPostRetrievalRestoreArgs(invocation, reference, snapshot.summary.id);
@@ -82,11 +82,11 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
       await restoreAttachmentsOnly(snapshot, invocation);
       return 0;
     }
-    const plan = await planRestore(point, { ...options, ...fileBump, prefix }, signal);
+    const plan = await planRestore(point, { ...options, ...fileBumpOptions, prefix }, signal);
     report.note(`restore point: ${formatRestorePoint(plan)}`);
     [...plan.notes.slice(point.notes.length), ...listAttachmentNotes(snapshot.summary)].forEach(report.note);
     plan.warnings.slice(point.warnings.length).forEach(report.warn);
-    if (output !== undefined) await restoreSnapshotFile(plan, output, fileBump!.isInFile, invocation);
+    if (output !== undefined) await restoreSnapshotFile(plan, output, fileBumpOptions!.isInFile, invocation);
     else await restoreDataDirectory(plan, dataDir!, store.storage.url, invocation);
     return 0;
   });
@@ -107,7 +107,7 @@ function buildThawRequest(
   );
   return {
     storage: cluster.store.storage,
-    plan: () => planThaw(cluster, chunks, { signal }),
+    planRetrieval: () => planThaw(cluster, chunks, { signal }),
     document: { snapshot: summary.id, cluster: summary.cluster },
     subject: `snapshot ${summary.id} of ${summary.cluster}`,
   };
@@ -141,7 +141,7 @@ async function planDataDirWithEtcdutlFallback(
   } catch (error) {
     if (!(error instanceof SnapshotOperationError) || error.code !== 'restore.no-etcdutl') throw error;
     const { etcd } = snapshot.summary;
-    const { tool, inImage } =
+    const { tool, inImage: toolInContainerImage } =
       options.etcdutl === undefined
         ? await findRestoreToolOnHost({ root: '/' }, etcd.version ?? etcd.storageVersion)
         : { tool: undefined, inImage: undefined };
@@ -150,13 +150,17 @@ async function planDataDirWithEtcdutlFallback(
       return planDataDirRestore(snapshot, { ...request, etcdutl: tool.path });
     }
     const imageAdvice =
-      inImage === undefined
+      toolInContainerImage === undefined
         ? []
         : [
-            `A container image on this host contains etcdutl. If you trust that it is etcd's image, add --etcdutl ${inImage.path}`,
+            `A container image on this host contains etcdutl. If you trust that it is etcd's image, add --etcdutl ${toolInContainerImage.path}`,
           ];
     const { highestRevision } = await planRevisionBump(snapshot, options, signal);
-    const commands = commandsWithoutEtcdutl(snapshot, { ...options, below: prefixArgument, highestRevision });
+    const commands = buildContainerRestoreCommands(snapshot, {
+      ...options,
+      below: prefixArgument,
+      highestRevision,
+    });
     throw new SnapshotOperationError(error.code, error.message, {
       advice: [error.advice, ...imageAdvice, ...commands].join('\n'),
       context: error.context,
@@ -273,7 +277,10 @@ async function restoreDataDirectory(
     below: prefixArgument,
     store,
   });
-  const followUpSteps = [...listStepsBeforeStart(snapshot, plan), ...nextSteps(snapshot, plan, alarms)];
+  const followUpSteps = [
+    ...listStepsBeforeStart(snapshot, plan),
+    ...listNextStepsForDataDir(snapshot, plan, alarms),
+  ];
   const { tool, name, bumpRevision } = plan;
   // --json: with --data-dir
   report.answer(
@@ -376,5 +383,5 @@ async function writeAttachmentsIfRequested(
 }
 
 function formatAttachments(files: readonly string[], folder: string | undefined): string | undefined {
-  return folder === undefined ? undefined : `${plural(files.length, 'file')} in ${folder}`;
+  return folder === undefined ? undefined : `${formatCountWithNoun(files.length, 'file')} in ${folder}`;
 }

@@ -13,7 +13,7 @@ import { type HostSettings, readHostSettings, toChannelSettings } from '../host/
 import { monitorCluster, reportUnitOutcome } from '../host/notifications.ts';
 import { followOrStandBy } from '../host/standby.ts';
 import { readEtcdClusterId, type UnitInvocation, withClusterInStore } from '../host/unit-context.ts';
-import { errorDocument } from '../output/failure.ts';
+import { toErrorDocument } from '../output/failure.ts';
 import { UsageError } from '../usage-error.ts';
 
 const HOUR_MS = 3_600_000;
@@ -103,7 +103,7 @@ function describeFailure(
   const { code, message, advice } =
     error === undefined
       ? { code: 'exit-code', message: `${command} exited with code ${exitCode}`, advice: null }
-      : errorDocument(error);
+      : toErrorDocument(error);
   return { code, message: `on ${name}, ${message}`, advice: advice ?? `Read the journal of ${name}.` };
 }
 
@@ -116,7 +116,7 @@ async function sendTestNotifications(
   );
   for (const [index, result] of results.entries()) {
     if (result.status === 'fulfilled') continue;
-    const { message, advice } = errorDocument(result.reason);
+    const { message, advice } = toErrorDocument(result.reason);
     report.warn(`${channels[index]!.name}: ${message} ${advice ?? ''}`);
   }
   return results.every(({ status }) => status === 'fulfilled') ? 0 : 1;

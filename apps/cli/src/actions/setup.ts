@@ -31,11 +31,11 @@ export const setup: Action<typeof setupOptions> = async (invocation) => {
   const session: Session = {
     ...invocation,
     waits: waitNotices,
-    ask: ask && ((question) => waitNotices.pauseFor(ask(question))),
+    ask: ask && ((question) => waitNotices.muteDuringPrompt(ask(question))),
     report: {
       ...report,
       note(sentence) {
-        waitNotices.noteOutput();
+        waitNotices.resetSilenceTimer();
         report.note(sentence);
       },
     },
@@ -76,10 +76,10 @@ function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof 
     'allowDelete',
     ...Object.keys(retentionOptions),
   ];
-  const conflict =
+  const conflictingOption =
     otherMode ?? installOnlyOptions.find((name) => sourceOf(name as keyof typeof options) === 'command line');
-  if (mode !== undefined && conflict !== undefined)
-    throw new UsageError(`--${mode} and ${toFlagName(conflict)} cannot be combined.`);
+  if (mode !== undefined && conflictingOption !== undefined)
+    throw new UsageError(`--${mode} and ${toFlagName(conflictingOption)} cannot be combined.`);
 }
 
 function installOnHosts(session: Session, plan: Plan): Promise<ExitCode> {
@@ -91,7 +91,7 @@ function installOnHosts(session: Session, plan: Plan): Promise<ExitCode> {
   return withOwnerStore<ExitCode>(session, address, survey, async (store, bundle) => {
     const recoverySheetFile = role === 'member' ? await writeRecoverySheet(session, plan, store) : undefined;
     report.note(`installing on ${formatNameList(hosts.map(({ name }) => name))}`);
-    await runOnAll(session, hosts, (host) => host.run.install(buildHostFiles(plan, host, bundle)));
+    await runOnAll(session, hosts, (host) => host.operations.install(buildHostFiles(plan, host, bundle)));
     const clusterInStore =
       role === 'member' ? clusterByName(store, createOwnerRing(bundle), cluster!) : undefined;
     const checks = [
@@ -171,7 +171,7 @@ async function removeInstallation(session: Session, hosts: readonly Host[]): Pro
     `Plan: stop all backups on ${formatNameList(names)}, and remove the units, keys, credentials and program there. The store stays.`,
     'setup.not-agreed',
   );
-  await runOnAll(session, installedHosts, ({ run }) => run.remove());
+  await runOnAll(session, installedHosts, ({ operations }) => operations.remove());
   // --json: with --remove
   session.report.done(
     { removed: names },

@@ -1,15 +1,15 @@
 import { type Loss, describeLoss, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { countKeys, type KeyCounts } from '@etcd-kloset/inspect';
-import { encryptionNotes } from '@etcd-kloset/restore';
+import { listEncryptionKeyNotes } from '@etcd-kloset/restore';
 import { isStorageError } from '@etcd-kloset/storage';
 import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { type Action } from '../commands/command.ts';
 import { type showOptions } from '../commands/show.ts';
 import { toLossDocument, toSnapshotDocument } from '../output/snapshot-json.ts';
-import { formatBytes, formatCount, formatHash, plural } from '../output/format.ts';
+import { formatBytes, formatCount, formatHash, formatCountWithNoun } from '../output/format.ts';
 import { listSnapshotMetadataFields, listHashFields, formatProof } from '../output/snapshot-text.ts';
 import { formatFields, formatTable } from '../output/table.ts';
-import { chooseKey } from '../store/open-keys-from-options.ts';
+import { chooseKeyRole } from '../store/open-keys-from-options.ts';
 import { withStore } from '../store/with-store.ts';
 import { formatLabels } from './snapshots.ts';
 
@@ -17,14 +17,14 @@ export const showSnapshot: Action<typeof showOptions> = async (invocation) => {
   const { options, sourceOf, report, signal } = invocation;
   const [reference] = invocation.arguments as [string];
   // If an owner key is given, it is preferred, because only it can count the keys.
-  const keyPurpose = chooseKey(options, sourceOf, 'decrypt') === 'owner' ? 'decrypt' : 'read';
+  const keyPurpose = chooseKeyRole(options, sourceOf, 'decrypt') === 'owner' ? 'decrypt' : 'read';
   const { summary, loss, counts } = await withStore(invocation, keyPurpose, async (store, ring) => {
     const snapshot = await openNamedSnapshot(store, ring, reference, options.cluster, report.warn, 'show');
-    const isCountable = ring.role === 'owner' && snapshot.summary.encoding === 'rows';
+    const canCountKeys = ring.role === 'owner' && snapshot.summary.encoding === 'rows';
     return {
       summary: snapshot.summary,
       loss: snapshot.loss,
-      counts: isCountable
+      counts: canCountKeys
         ? await countKeysUnlessInColdStorage(() => countKeys(snapshot, { progress: report.progress, signal }))
         : undefined,
     };
@@ -36,9 +36,11 @@ export const showSnapshot: Action<typeof showOptions> = async (invocation) => {
 };
 
 /** Counting keys is not worth a retrieval from cold storage. */
-async function countKeysUnlessInColdStorage(count: () => Promise<KeyCounts>): Promise<KeyCounts | 'frozen'> {
+async function countKeysUnlessInColdStorage(
+  countSnapshotKeys: () => Promise<KeyCounts>,
+): Promise<KeyCounts | 'frozen'> {
   try {
-    return await count();
+    return await countSnapshotKeys();
   } catch (error) {
     if (isStorageError(error) && error.code === 'storage.frozen') return 'frozen';
     throw error;
@@ -73,7 +75,7 @@ function formatSnapshotDetails(summary: SnapshotSummary, loss: Loss | undefined,
         ],
         [
           'added',
-          `${formatBytes(bytes.added)}, ${plural(chunks.new, 'new chunk')} of ${formatCount(chunks.total)}`,
+          `${formatBytes(bytes.added)}, ${formatCountWithNoun(chunks.new, 'new chunk')} of ${formatCount(chunks.total)}`,
         ],
         ...listHashFields(summary),
         ['proof', formatProof(summary)],
@@ -90,7 +92,10 @@ function formatSnapshotDetails(summary: SnapshotSummary, loss: Loss | undefined,
     ...(summary.buckets.length === 0 ? [] : [formatBucketsTable(summary)]),
     ...formatKeyCountSection(summary, counts),
     ...(attachments.length === 0 ? [] : [formatAttachmentsTable(summary)]),
-    ...[...encryptionNotes(summary), ...warnings.map((warning) => `warning during the backup: ${warning}`)],
+    ...[
+      ...listEncryptionKeyNotes(summary),
+      ...warnings.map((warning) => `warning during the backup: ${warning}`),
+    ],
   ];
   return sections.join('\n\n');
 }

@@ -13,7 +13,7 @@ import {
   type definitionsKeyOptions,
   type definitionsSignOptions,
 } from '../commands/sign-cluster-definitions.ts';
-import { formatTime, plural } from '../output/format.ts';
+import { formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatFields } from '../output/table.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { openGivenKey } from '../store/open-keys-from-options.ts';
@@ -62,22 +62,22 @@ export const signDefinitions: Action<typeof definitionsSignOptions> = async (inv
       await signDefinition(store, ring, definition, key, new Date());
     printResult(
       true,
-      `signed ${plural(unsignedDefinitions.length, 'definition')}; the services see them within 5 minutes`,
+      `signed ${formatCountWithNoun(unsignedDefinitions.length, 'definition')}; the services see them within 5 minutes`,
     );
     return 0;
   });
 };
 
 function formatConfirmationPrompt(count: number): string {
-  return `Are these your servers, and may they receive these credentials? Type yes to sign ${plural(count, 'definition')}: `;
+  return `Are these your servers, and may they receive these credentials? Type yes to sign ${formatCountWithNoun(count, 'definition')}: `;
 }
 
-function toDefinitionDocument({ name, number, created, reach }: UnsignedDefinition) {
-  return { cluster: name, number, created, ...reach };
+function toDefinitionDocument({ name, number, created, reach: connectionSettings }: UnsignedDefinition) {
+  return { cluster: name, number, created, ...connectionSettings };
 }
 
-function formatDefinition({ name, created, reach }: UnsignedDefinition): string {
-  const { endpoints, tls, auth, storedSecrets } = reach;
+function formatDefinition({ name, created, reach: connectionSettings }: UnsignedDefinition): string {
+  const { endpoints, tls, auth, storedSecrets } = connectionSettings;
   const files = [tls?.caFile, tls?.certFile, tls?.keyFile].filter((file) => file !== undefined);
   return [
     `${name}, as of ${formatTime(created)}`,

@@ -15,7 +15,7 @@ import { UsageError } from '../usage-error.ts';
 import { stats } from './stats.ts';
 import { reportUnreadable } from './report-unreadable.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
-import { describeRevokedKey } from '@etcd-kloset/catalog';
+import { buildRevokedKeyFinding } from '@etcd-kloset/catalog';
 
 export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocation) => {
   const { options, report } = invocation;
@@ -44,13 +44,15 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
     .map(({ summary }) => summary);
   for (const [cluster, clusterSnapshots] of Map.groupBy(revokedKeySnapshots, (summary) => summary.cluster)) {
     const ids = clusterSnapshots.map(({ id }) => id);
-    const { cause, remedy } = describeRevokedKey(ids);
+    const { cause, remedy } = buildRevokedKeyFinding(ids);
     report.warn(`${cluster}: ${cause} ${remedy}`);
   }
   if (matchingSnapshots.length === 0) {
-    const scope =
+    const labelFilterSuffix =
       options.label.length === 0 ? '' : ` with ${formatLabels(Object.fromEntries(options.label))}`;
-    report.note(`there are no ${options.forgotten === true ? 'forgotten ' : ''}snapshots${scope}`);
+    report.note(
+      `there are no ${options.forgotten === true ? 'forgotten ' : ''}snapshots${labelFilterSuffix}`,
+    );
   }
   report.answer(
     matchingSnapshots.map((each) => ({
@@ -66,7 +68,7 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
 
 function formatSnapshotTable(snapshots: readonly ListedSnapshot[]): string {
   const hasLabels = snapshots.some(({ summary: { labels } }) => Object.keys(labels).length > 0);
-  const hasStates = snapshots.some((each) => formatSnapshotFlags(each) !== '');
+  const hasSnapshotFlags = snapshots.some((each) => formatSnapshotFlags(each) !== '');
   return formatTable(
     [
       { title: 'SNAPSHOT' },
@@ -78,7 +80,7 @@ function formatSnapshotTable(snapshots: readonly ListedSnapshot[]): string {
       { title: 'STREAM', right: true },
       { title: 'ADDED', right: true },
       { title: 'PROOF' },
-      ...(hasStates ? [{ title: 'STATE' }] : []),
+      ...(hasSnapshotFlags ? [{ title: 'STATE' }] : []),
       ...(hasLabels ? [{ title: 'LABELS' }] : []),
     ],
     snapshots.map(({ summary, ...listing }) => [
@@ -91,7 +93,7 @@ function formatSnapshotTable(snapshots: readonly ListedSnapshot[]): string {
       formatBytes(summary.bytes.stream),
       formatBytes(summary.bytes.added),
       PROOF_LABELS[summary.proof],
-      ...(hasStates ? [formatSnapshotFlags(listing)] : []),
+      ...(hasSnapshotFlags ? [formatSnapshotFlags(listing)] : []),
       ...(hasLabels ? [formatLabels(summary.labels)] : []),
     ]),
   );

@@ -38,16 +38,26 @@ export const stats: Action<typeof statsOptions> = async (invocation) => {
   return reportUnreadable(unreadable, report);
 };
 
-function toSizesDocument({ snapshots, streamed, kept, objects }: Sizes) {
-  return { snapshots, bytes: { streamed, kept }, ratio: kept === 0 ? null : streamed / kept, objects };
+function toSizesDocument({ snapshots, streamed: streamedBytes, kept: storedBytes, objects }: Sizes) {
+  return {
+    snapshots,
+    bytes: { streamed: streamedBytes, kept: storedBytes },
+    ratio: storedBytes === 0 ? null : streamedBytes / storedBytes,
+    objects,
+  };
 }
 
-function formatSizeCells({ snapshots, streamed, kept: storedBytes, objects }: Sizes): string[] {
+function formatSizeCells({
+  snapshots,
+  streamed: streamedBytes,
+  kept: storedBytes,
+  objects,
+}: Sizes): string[] {
   return [
     formatCount(snapshots),
-    formatBytes(streamed),
+    formatBytes(streamedBytes),
     formatBytes(storedBytes),
-    formatRatio(storedBytes, streamed),
+    formatRatio(storedBytes, streamedBytes),
     formatCount(objects),
   ];
 }

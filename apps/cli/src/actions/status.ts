@@ -50,8 +50,8 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
       report.warn(`node_exporter reads only files that end with .prom, not ${textfile}`);
     await writeTextfile(textfile, formatPrometheusMetrics(result, url, policy));
   };
-  const printResult = ({ clusters, list }: StoreStatus): boolean => {
-    const isHealthy = !list.problems.some(isOngoingCriticalProblem);
+  const printStatusAndCheckHealthy = ({ clusters, list: problemList }: StoreStatus): boolean => {
+    const isHealthy = !problemList.problems.some(isOngoingCriticalProblem);
     const toSeconds = (ms: number | undefined): number | null => (ms === undefined ? null : ms / 1000);
     report.answer(
       {
@@ -59,14 +59,19 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
         maxAgeSeconds: toSeconds(maxAge),
         maxDrillAgeSeconds: toSeconds(requireDrill),
         maxBehindSeconds: toSeconds(maxLag),
-        problems: list.problems.map(toProblemDocument),
+        problems: problemList.problems.map(toProblemDocument),
         clusters: clusters.map((state) => toClusterDocument(state, now)),
       },
       () => (clusters.length === 0 ? '' : formatClusters(clusters, now)),
     );
     return isHealthy;
   };
-  const { clusters, list, url, suggestion } = await withStore(invocation, 'read', async (store, ring) => {
+  const {
+    clusters,
+    list,
+    url,
+    suggestion: unknownClusterAdvice,
+  } = await withStore(invocation, 'read', async (store, ring) => {
     if (options.acknowledge === true) await acknowledgeProblems(store, ring, policy, report);
     const result = await readStoreStatus(store, ring, policy);
     const isUnknownCluster =
@@ -82,7 +87,7 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
       const url = redactUrl(options.store);
       const result = { clusters: [], list: listProblemsOfUnavailableStore(url, error, policy) };
       await writeMetrics(result, url);
-      if (exitCodeForError(error) === 1) printResult(result);
+      if (exitCodeForError(error) === 1) printStatusAndCheckHealthy(result);
     }
     throw error;
   });
@@ -95,10 +100,10 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
     // Skip a warning that another problem caused. Its remedy, such as accepting the snapshot of an empty etcd, would
     // distract from fixing the root cause.
     if (problem.causedBy !== undefined && !isOngoingCriticalProblem(problem)) continue;
-    const subject = problem.clusters.length === 1 ? `${problem.clusters[0]!}: ` : '';
-    report.warn(`${subject}${problem.cause} ${suggestion ?? formatAdvice(problem)}`);
+    const clusterPrefix = problem.clusters.length === 1 ? `${problem.clusters[0]!}: ` : '';
+    report.warn(`${clusterPrefix}${problem.cause} ${unknownClusterAdvice ?? formatAdvice(problem)}`);
   }
-  return printResult({ clusters, list }) ? 0 : 1;
+  return printStatusAndCheckHealthy({ clusters, list }) ? 0 : 1;
 };
 
 async function acknowledgeProblems(
@@ -155,7 +160,7 @@ function toClusterDocument(
     newest,
     newestVerified,
     incomplete,
-    endedKeys,
+    endedKeys: revokedKeySnapshotIds,
     drillState,
     lastDrill,
     lastCheck,
@@ -174,7 +179,7 @@ function toClusterDocument(
     newestProven:
       newestVerified === undefined ? null : { snapshot: newestVerified.id, time: newestVerified.time },
     incomplete: incomplete.map(({ id, missing }) => ({ snapshot: id, missing: missing.length })),
-    endedKeys,
+    endedKeys: revokedKeySnapshotIds,
     newest:
       newest === undefined
         ? null

@@ -6,7 +6,7 @@ import {
 } from '@etcd-kloset/platform/configuration';
 import { type Action } from '../commands/command.ts';
 import { type testWebhookOptions } from '../commands/config.ts';
-import { errorDocument } from '../output/failure.ts';
+import { toErrorDocument } from '../output/failure.ts';
 
 export const testWebhook: Action<typeof testWebhookOptions> = async (invocation) => {
   const { arguments: positionals, environment, options, report, signal } = invocation;
@@ -26,7 +26,7 @@ export const testWebhook: Action<typeof testWebhookOptions> = async (invocation)
     channels.map(([name, channel]) =>
       channel.sendTest('the command line', signal).then(
         () => ({ name, delivered: true, error: null }),
-        (error: unknown) => ({ name, delivered: false, error: errorDocument(error) }),
+        (error: unknown) => ({ name, delivered: false, error: toErrorDocument(error) }),
       ),
     ),
   );

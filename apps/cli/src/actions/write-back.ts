@@ -28,11 +28,11 @@ import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type writeBackOptions } from '../commands/write-back.ts';
 import { limitYoungGeneration } from '../gc-tuning.ts';
-import { plural } from '../output/format.ts';
+import { formatCountWithNoun } from '../output/format.ts';
 import { findNewestSnapshot } from '@etcd-kloset/kloset';
 import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { requireUserConfirmation } from '../output/confirmation.ts';
-import { etcdConnection } from '../store/etcd-connection.ts';
+import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
 import { withSnapshotView } from '../store/with-snapshot-view.ts';
 import { UsageError } from '../usage-error.ts';
 import { requireSameCluster } from '../write-back/require-same-cluster.ts';
@@ -72,25 +72,22 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
   const [reference, ...keyArguments] = invocation.arguments as [string, ...string[]];
   if (options.withLeases === true && options.makePermanent === true)
     throw new UsageError('--with-leases and --make-permanent cannot be combined.');
-  const connection = await etcdConnection(invocation);
+  const connection = await buildEtcdConnectionSettings(invocation);
   return withSnapshotView(invocation, reference, async (snapshotView, readWithThaw, snapshot) => {
     requireUsableSourceSnapshot(snapshot, invocation);
     limitYoungGeneration();
     const liveView = await viewCluster(connection, { signal });
     try {
       const { summary } = snapshot;
-      await requireSameCluster(
-        { then: snapshotView, now: liveView, summary, endpoints: options.endpoints },
-        invocation,
-      );
-      const choices = await resolveKeyArguments(
+      await requireSameCluster({ snapshotView, liveView, summary, endpoints: options.endpoints }, invocation);
+      const keySelectors = await resolveKeyArguments(
         keyArguments,
         options.prefix === true,
         [snapshotView, liveView],
         report.note,
       );
-      const pairs = await findSelectedKeysInBothViews(snapshotView, liveView, choices, signal);
-      const listNeededChunks = () => listChunksForEntries(pairs.flatMap((pair) => pair.then ?? []));
+      const pairs = await findSelectedKeysInBothViews(snapshotView, liveView, keySelectors, signal);
+      const listNeededChunks = () => listChunksForEntries(pairs.flatMap((pair) => pair.backupEntry ?? []));
       const kubernetesPrefixes = [...snapshotView.kubernetes, ...liveView.kubernetes];
       const isKubernetesKey = (key: string): boolean =>
         kubernetesPrefixes.some((each) => key.startsWith(each));
@@ -106,7 +103,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       const writeBackIdentity = {
         summary,
         revision: snapshotView.revision,
-        keys: digestKeySelection(choices),
+        keys: digestKeySelection(keySelectors),
       };
       const preWriteBackup =
         options.resume === undefined
@@ -115,7 +112,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       const plan =
         preWriteBackup === undefined
           ? writePlan
-          : await planRemainingWrites(preWriteBackup, writePlan, choices, signal);
+          : await planRemainingWrites(preWriteBackup, writePlan, keySelectors, signal);
       if (preWriteBackup === undefined) await suggestResume(snapshot, writeBackIdentity, plan, invocation);
 
       const kubernetesObjectWrites = plan.writes.filter((pair) => isKubernetesKey(pair.latin1));
@@ -125,12 +122,12 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         ? withShortTtlsForMissingLeases(await readStoredLeaseTtls(snapshot), kubernetesObjectWrites)
         : undefined;
       const writeBackContext = {
-        then: snapshotView,
-        now: liveView,
+        snapshotView,
+        liveView,
         summary,
         plan,
         leases,
-        objects: kubernetesObjectWrites,
+        kubernetesObjectWrites,
         endpoints: options.endpoints,
       };
       const preview = formatPreview(writeBackContext);
@@ -146,23 +143,23 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       const backup =
         preWriteBackup?.summary ??
         (await backUpBeforeWriting(snapshot, writeBackIdentity, liveView.revision, connection, invocation));
-      const undo = buildUndoCommand(
+      const undoCommand = buildUndoCommand(
         invocation,
         preWriteBackup === undefined ? plan.writes : undefined,
         backup,
       );
       const commandToResume = buildResumeCommand(invocation, snapshotView.revision, summary, backup);
       const work: Work = {
-        then: snapshotView,
+        snapshotView,
         connection,
         writes: plan.writes,
         leases,
-        goOn: commandToResume,
-        undo,
+        commandToResume,
+        undo: undoCommand,
       };
       const outcomes = await applyWrites(work, invocation);
-      report.answer(buildJsonResult(writeBackContext, { outcomes, backup, undo }), () =>
-        formatOutcome(writeBackContext, { outcomes, backup, undo }),
+      report.answer(buildJsonResult(writeBackContext, { outcomes, backup, undoCommand }), () =>
+        formatOutcome(writeBackContext, { outcomes, backup, undoCommand }),
       );
       const areAllKeysWritten = [...outcomes.values()].every((outcome) => outcome === 'written');
       return areAllKeysWritten && plan.changed.length === 0 ? 0 : PARTIAL_SUCCESS;
@@ -181,14 +178,14 @@ function requireUsableSourceSnapshot(
   { arguments: [reference], options }: WriteBackInvocation,
 ): void {
   const { id, labels } = snapshot.summary;
-  const source = labels[SOURCE_LABEL];
+  const sourceSnapshotId = labels[SOURCE_LABEL];
   const isPointUnspecified = options.revision === undefined && options.time === undefined;
-  if (reference === 'latest' && isPointUnspecified && source !== undefined) {
+  if (reference === 'latest' && isPointUnspecified && sourceSnapshotId !== undefined) {
     throw new CliError(
       'write-back.latest',
-      `the latest snapshot, ${id}, is the backup that was taken before a write-back from ${source}`,
+      `the latest snapshot, ${id}, is the backup that was taken before a write-back from ${sourceSnapshotId}`,
       {
-        advice: `Give a snapshot id: ${source} with --resume ${id} to continue that write-back, or ${id} to undo it.`,
+        advice: `Give a snapshot id: ${sourceSnapshotId} with --resume ${id} to continue that write-back, or ${id} to undo it.`,
         context: { snapshot: id },
       },
     );
@@ -212,9 +209,11 @@ interface WriteBackIdentity {
   readonly keys: string;
 }
 
-function digestKeySelection(choices: readonly KeyChoice[]): string {
-  const words = choices.map(({ key, isPrefix }) => JSON.stringify([decodeLatin1(key), isPrefix])).sort();
-  return hash('sha256', words.join()).slice(0, 16);
+function digestKeySelection(keySelectors: readonly KeyChoice[]): string {
+  const serializedSelectors = keySelectors
+    .map(({ key, isPrefix }) => JSON.stringify([decodeLatin1(key), isPrefix]))
+    .sort();
+  return hash('sha256', serializedSelectors.join()).slice(0, 16);
 }
 
 /**
@@ -224,10 +223,10 @@ function digestKeySelection(choices: readonly KeyChoice[]): string {
  */
 function isBackupTakenBeforeWriteBack(
   { labels, proof }: SnapshotSummary,
-  { summary: { id }, revision, keys }: WriteBackIdentity,
+  { summary: { id }, revision, keys: keySelectionDigest }: WriteBackIdentity,
 ): boolean {
   const hasSameSourceOrRevision = labels[SOURCE_LABEL] === id || labels[REVISION_LABEL] === String(revision);
-  return hasSameSourceOrRevision && labels[KEYS_LABEL] === keys && proof === 'proven';
+  return hasSameSourceOrRevision && labels[KEYS_LABEL] === keySelectionDigest && proof === 'proven';
 }
 
 /** Opens the backup that the interrupted write-back took. @throws CliError `write-back.not-begun` */
@@ -261,7 +260,7 @@ async function openBackupOfInterruptedWriteBack(
 async function planRemainingWrites(
   preWriteBackup: OpenedSnapshot,
   plan: WriteBackPlan,
-  choices: readonly KeyChoice[],
+  keySelectors: readonly KeyChoice[],
   signal: AbortSignal,
 ): Promise<WriteBackPlan> {
   const { labels } = preWriteBackup.summary;
@@ -273,7 +272,7 @@ async function planRemainingWrites(
     signal,
   });
   try {
-    return await skipChangedKeys(plan, plannedAtRevision, backupView, choices, signal);
+    return await skipChangedKeys(plan, plannedAtRevision, backupView, keySelectors, signal);
   } finally {
     await backupView.close();
   }
@@ -289,7 +288,7 @@ async function suggestResume(
   { writes }: WriteBackPlan,
   { options, report }: WriteBackInvocation,
 ): Promise<void> {
-  const changesExistingKeys = writes.some(({ now }) => now !== undefined);
+  const changesExistingKeys = writes.some(({ liveEntry }) => liveEntry !== undefined);
   if (!changesExistingKeys || (options.targetCluster ?? summary.cluster) !== summary.cluster) return;
   const preWriteBackup = await findNewestSnapshot(cluster, (each) =>
     isBackupTakenBeforeWriteBack(each, writeBackIdentity),
@@ -312,23 +311,23 @@ async function resolveKeyArguments(
   views: readonly [then: KeyView, now: KeyView],
   note: (sentence: string) => void,
 ): Promise<KeyChoice[]> {
-  const choices: KeyChoice[] = [];
+  const keySelectors: KeyChoice[] = [];
   for (const word of words) {
     const key = parseKey(word);
     const isFolder = isPrefix || word.endsWith('/');
     const folder = isFolder ? key : Buffer.concat([key, Buffer.from('/')]);
     if (!isFolder && (await existsInAnyView(views, (view) => findEntry(view, key)))) {
-      choices.push({ key, isPrefix: false });
+      keySelectors.push({ key, isPrefix: false });
       if (await existsInAnyView(views, (view) => findFirstKeyWithPrefix(view, folder)))
         note(`${word} selects only that key: use ${word}/ for the keys under it`);
     } else if (
       (isFolder || word !== '') &&
       (await existsInAnyView(views, (view) => findFirstKeyWithPrefix(view, folder)))
     ) {
-      choices.push({ key: folder, isPrefix: true });
+      keySelectors.push({ key: folder, isPrefix: true });
     } else throw noSuchKeyError(word, views);
   }
-  return choices;
+  return keySelectors;
 }
 
 async function existsInAnyView(
@@ -358,10 +357,10 @@ function noSuchKeyError(word: string, [snapshotView]: readonly [KeyView, KeyView
  * `--bypass-api-server`
  */
 function refuseKubernetesObjects(writeBackContext: WriteBackContext, invocation: WriteBackInvocation): void {
-  const { objects: kubernetesObjectWrites, summary } = writeBackContext;
+  const { kubernetesObjectWrites, summary } = writeBackContext;
   const { options, report } = invocation;
   if (kubernetesObjectWrites.length === 0 || options.bypassApiServer === true) return;
-  const sentence = `${plural(kubernetesObjectWrites.length, 'key is a Kubernetes object', 'keys are Kubernetes objects')}, which should be written through the API server`;
+  const sentence = `${formatCountWithNoun(kubernetesObjectWrites.length, 'key is a Kubernetes object', 'keys are Kubernetes objects')}, which should be written through the API server`;
   const advice = formatApiServerAdvice(invocation, writeBackContext);
   if (options.dryRun === true) {
     report.warn(`${sentence}\n${advice}`);
@@ -373,7 +372,7 @@ function refuseKubernetesObjects(writeBackContext: WriteBackContext, invocation:
 /** @throws CliError `write-back.no-backup`, or any error of the backup */
 async function backUpBeforeWriting(
   { cluster: { store, ring }, summary }: OpenedSnapshot,
-  { revision, keys }: WriteBackIdentity,
+  { revision, keys: keySelectionDigest }: WriteBackIdentity,
   plannedAtRevision: number,
   connection: EtcdConnection,
   { options, report, signal }: WriteBackInvocation,
@@ -388,7 +387,7 @@ async function backUpBeforeWriting(
     labels: {
       [SOURCE_LABEL]: summary.id,
       [REVISION_LABEL]: String(revision),
-      [KEYS_LABEL]: keys,
+      [KEYS_LABEL]: keySelectionDigest,
       [PLANNED_AT_REVISION_LABEL]: String(plannedAtRevision),
     },
     spoolFolder: options.spoolDir,
@@ -410,17 +409,17 @@ async function backUpBeforeWriting(
 }
 
 interface Work {
-  readonly then: KeyView;
+  readonly snapshotView: KeyView;
   readonly connection: EtcdConnection;
   readonly writes: readonly KeyPair[];
   readonly leases: ReadonlyMap<bigint, number> | undefined;
-  readonly goOn: string;
+  readonly commandToResume: string;
   readonly undo: string;
 }
 
 /** Writes the keys. On an error or interruption, it reports what was written and how to resume or undo. */
 async function applyWrites(
-  { then, connection, writes, leases, goOn, undo }: Work,
+  { snapshotView, connection, writes, leases, commandToResume, undo }: Work,
   { report, signal }: WriteBackInvocation,
 ): Promise<Outcomes> {
   const outcomes = new Map<KeyPair, WriteOutcome>();
@@ -431,12 +430,12 @@ async function applyWrites(
     // The client gets no abort signal, so that a started transaction completes and its outcome is known.
     const client = await connectEtcd(connection);
     try {
-      await writeKeys(client, then, writes, { leases, onOutcome, signal });
+      await writeKeys(client, snapshotView, writes, { leases, onOutcome, signal });
     } finally {
       client.close();
     }
   } catch (error) {
-    report.warn(formatInterruption(writes, outcomes, { goOn, undo }));
+    report.warn(formatInterruption(writes, outcomes, { goOn: commandToResume, undo }));
     throw error;
   }
   return outcomes;

@@ -1,4 +1,4 @@
-import { toFlagName, toVariableName } from '../options/option.ts';
+import { toFlagName, toEnvVariableName } from '../options/option.ts';
 import { buildProgram } from '../program.ts';
 import { allCommands, helpSections, shownCommands } from './all-commands.ts';
 
@@ -64,7 +64,7 @@ describe('the commands', () => {
     const kinds = new Map<string, string>();
     for (const { options } of allCommands) {
       for (const [name, option] of Object.entries(options)) {
-        for (const variable of [name, ...option.aliases].map(toVariableName)) {
+        for (const variable of [name, ...option.aliases].map(toEnvVariableName)) {
           expect(kinds.get(variable) ?? option.kind).toBe(option.kind);
           kinds.set(variable, option.kind);
         }

@@ -68,7 +68,7 @@ export const allCommands: readonly CommandDefinition[] = [
 
 /** Returns the exit code with which the given command line reports a failure. */
 export function getFailureExitCode([name]: readonly string[]): number {
-  return allCommands.find((each) => each.name === name)?.failure ?? 1;
+  return allCommands.find((each) => each.name === name)?.failureExitCode ?? 1;
 }
 
 /** Summaries of the commands that only contain subcommands. */

@@ -1,6 +1,12 @@
 import { isCanonicalRelativePath } from '@etcd-kloset/platform/api-key';
 import { outputOptions } from '../options/shared-options.ts';
-import { confirmation, list, parseChoice, required, value } from '../options/option.ts';
+import {
+  confirmationFlag,
+  listOption,
+  createChoiceParser,
+  required,
+  valueOption,
+} from '../options/option.ts';
 import { parseLabel } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
@@ -27,27 +33,27 @@ function parseKeyPrefix(text: string): string {
 }
 
 export const apiKeyOptions = {
-  name: required(value('NAME', 'name that identifies the caller in logs and records', parseApiKeyName)),
+  name: required(valueOption('NAME', 'name that identifies the caller in logs and records', parseApiKeyName)),
   role: required(
-    list(
+    listOption(
       'ROLE',
       'viewer lists clusters and backups; reader can also read keys in snapshots; operator is a viewer that can also back up and download; admin can also change clusters',
-      parseChoice(ROLES),
+      createChoiceParser(ROLES),
       { completes: ROLES, commas: true },
     ),
   ),
-  label: list('KEY=VALUE', 'limit the key to clusters that have all of these labels', parseLabel),
-  secretsFolder: value(
+  label: listOption('KEY=VALUE', 'limit the key to clusters that have all of these labels', parseLabel),
+  secretsFolder: valueOption(
     'FOLDER',
     'for an admin: clusters registered with this key can only use files in this subfolder of the secrets folder',
     parseFolderName,
   ),
-  keyPrefix: list(
+  keyPrefix: listOption(
     'PREFIX',
     'for a reader: limit access to etcd keys with this prefix, such as /registry/configmaps/shop/',
     parseKeyPrefix,
   ),
-  showSecrets: confirmation('for a reader: allow access to the values of Secrets'),
+  showSecrets: confirmationFlag('for a reader: allow access to the values of Secrets'),
   ...outputOptions,
 } as const;
 

@@ -7,28 +7,36 @@ import {
   spoolOption,
   storeOption,
 } from '../options/shared-options.ts';
-import { confirmation, choice, flag, list, value, withDefault, withFormerName } from '../options/option.ts';
+import {
+  confirmationFlag,
+  choiceOption,
+  flag,
+  listOption,
+  valueOption,
+  withDefault,
+  withFormerName,
+} from '../options/option.ts';
 import { parseLabel, parsePositiveDuration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
-export const newClusterOption = confirmation(
+export const newClusterOption = confirmationFlag(
   'confirm that the name now belongs to a different cluster, such as one that was rebuilt from scratch',
 );
 
 export const labelAndAttachOptions = {
-  label: list('KEY=VALUE', 'add a label to the snapshot', parseLabel),
-  attach: list(
+  label: listOption('KEY=VALUE', 'add a label to the snapshot', parseLabel),
+  attach: listOption(
     'FILE',
     'store a file or folder encrypted with the snapshot, such as an EncryptionConfiguration',
     undefined,
     { completes: 'file' },
   ),
-  attachPreset: choice(
+  attachPreset: choiceOption(
     'DISTRIBUTION',
     'attach the files that a new control-plane host needs: keys, tokens, EncryptionConfiguration, manifests',
     ['kubeadm', 'k3s', 'rke2', 'openshift'],
   ),
-  attachRoot: value(
+  attachRoot: valueOption(
     'DIR',
     "with --attach-preset: where the host's root file system is mounted (default: /)",
     undefined,
@@ -42,14 +50,14 @@ export const backupOptions = {
   ...etcdOptions,
   ...labelAndAttachOptions,
   proof: withDefault(
-    choice('SCOPE', "which members verify the snapshot's hash: all voters, only the source member, or none", [
-      'all',
-      'source',
-      'none',
-    ]),
+    choiceOption(
+      'SCOPE',
+      "which members verify the snapshot's hash: all voters, only the source member, or none",
+      ['all', 'source', 'none'],
+    ),
     'all',
   ),
-  fullEvery: value(
+  fullEvery: valueOption(
     'TIME',
     'take a full snapshot this often, such as 24h, and incremental snapshots in between (default: always full)',
     parseFullSnapshotInterval,

@@ -1,6 +1,6 @@
 import { clusterOption, keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
 import { thawOptions } from '../options/thaw-options.ts';
-import { flag, value, withFormerName } from '../options/option.ts';
+import { flag, valueOption, withFormerName } from '../options/option.ts';
 import { parsePositiveDuration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
@@ -11,7 +11,7 @@ export const checkOptions = {
   quick: flag('read only the snapshot records, and check that every object they need exists'),
   readAllWithin: withFormerName(
     'allWithin',
-    value(
+    valueOption(
       'TIME',
       'read only part of the store, so that daily runs cover all of it within this time, such as 30d',
       parsePositiveDuration,
@@ -28,7 +28,7 @@ export const checkOptions = {
     'putBack',
     flag('restore deleted objects from their older versions, if the storage keeps versions'),
   ),
-  tempDir: value('DIR', 'folder for private temporary files (default: $TMPDIR or /tmp)', undefined, {
+  tempDir: valueOption('DIR', 'folder for private temporary files (default: $TMPDIR or /tmp)', undefined, {
     completes: 'folder',
   }),
   ...thawOptions,

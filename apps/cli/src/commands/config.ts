@@ -1,9 +1,9 @@
 import { outputOptions } from '../options/shared-options.ts';
-import { flag, value } from '../options/option.ts';
+import { flag, valueOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 
 export const configCheckOptions = {
-  config: value('FILE', 'the same as the argument FILE', undefined, { completes: 'file' }),
+  config: valueOption('FILE', 'the same as the argument FILE', undefined, { completes: 'file' }),
   connect: flag('also read the secret files, open the stores, and connect to Redis and the clusters'),
   ...outputOptions,
 } as const;
@@ -30,7 +30,7 @@ writes nothing and calls no webhook.`,
 });
 
 export const testWebhookOptions = {
-  config: value(
+  config: valueOption(
     'FILE',
     'the configuration of the services; default: ./etcd-kloset.yaml or /etc/etcd-kloset/etcd-kloset.yaml',
     undefined,

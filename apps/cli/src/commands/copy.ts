@@ -6,46 +6,53 @@ import {
   spoolOption,
   storeOption,
 } from '../options/shared-options.ts';
-import { flag, list, required, value } from '../options/option.ts';
+import { flag, listOption, required, valueOption } from '../options/option.ts';
 import { thawOptions } from '../options/thaw-options.ts';
 import { parseStoreId, parsePositiveNumber, pastTime } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const copyOptions = {
   from: required(
-    value('STORE', 'the source store', undefined, {
+    valueOption('STORE', 'the source store', undefined, {
       completes: 'folder',
       alsoEnv: ['ETCD_KLOSET_STORE'],
     }),
   ),
   to: required(
-    value('STORE', 'the destination store (see `init --copy-keys-from`)', undefined, { completes: 'folder' }),
+    valueOption('STORE', 'the destination store (see `init --copy-keys-from`)', undefined, {
+      completes: 'folder',
+    }),
   ),
   retryTimeout: storeOption.retryTimeout,
   ...clusterOption,
-  latest: value('N', 'only the newest N snapshots of each cluster', parsePositiveNumber),
-  since: value('TIME', 'only snapshots taken at or after this time', pastTime),
-  until: value('TIME', 'only snapshots taken at or before this time', pastTime),
+  latest: valueOption('N', 'only the newest N snapshots of each cluster', parsePositiveNumber),
+  since: valueOption('TIME', 'only snapshots taken at or after this time', pastTime),
+  until: valueOption('TIME', 'only snapshots taken at or before this time', pastTime),
   dryRun: flag('only show what would be copied'),
   ...keyOptions,
-  toKeyFile: list('FILE', 'for re-encryption: a writer key or the owner key of the destination', undefined, {
-    completes: 'file',
-  }),
-  toWriterKeyFile: value('FILE', 'for re-encryption: a writer key of the destination', undefined, {
+  toKeyFile: listOption(
+    'FILE',
+    'for re-encryption: a writer key or the owner key of the destination',
+    undefined,
+    {
+      completes: 'file',
+    },
+  ),
+  toWriterKeyFile: valueOption('FILE', 'for re-encryption: a writer key of the destination', undefined, {
     completes: 'file',
     hidden: true,
   }),
-  toIdentityFile: list('FILE', 'for re-encryption: the owner key of the destination', undefined, {
+  toIdentityFile: listOption('FILE', 'for re-encryption: the owner key of the destination', undefined, {
     completes: 'file',
     hidden: true,
   }),
-  toPassphraseFile: list(
+  toPassphraseFile: listOption(
     'FILE',
     'for re-encryption: a file with an owner passphrase of the destination',
     undefined,
     { completes: 'file' },
   ),
-  toStoreId: value('ID', 'fail unless the destination has this store id', parseStoreId),
+  toStoreId: valueOption('ID', 'fail unless the destination has this store id', parseStoreId),
   ...thawOptions,
   ...spoolOption,
   ...cacheOptions,

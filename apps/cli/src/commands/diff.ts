@@ -8,7 +8,7 @@ import {
   spoolOption,
   optionalStoreOption,
 } from '../options/shared-options.ts';
-import { flag, value, withFormerName } from '../options/option.ts';
+import { flag, valueOption, withFormerName } from '../options/option.ts';
 import { thawOptions } from '../options/thaw-options.ts';
 import { pastTime, parseWholeNumber } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
@@ -23,10 +23,15 @@ export const diffOptions = {
   showSecrets: flag(
     'show the values of Kubernetes Secrets (default: a mask that only shows whether they changed)',
   ),
-  revision: value('N', 'use A as it was at this etcd revision; the same as A@N', parseWholeNumber),
-  time: value('TIME', 'use A as it was at this time, such as 2026-11-24T14:05:00Z or "10m ago"', pastTime, {
-    commandLineOnly: true,
-  }),
+  revision: valueOption('N', 'use A as it was at this etcd revision; the same as A@N', parseWholeNumber),
+  time: valueOption(
+    'TIME',
+    'use A as it was at this time, such as 2026-11-24T14:05:00Z or "10m ago"',
+    pastTime,
+    {
+      commandLineOnly: true,
+    },
+  ),
   ...objectOptions,
   namespace: { ...objectOptions.namespace, about: 'only objects in this Kubernetes namespace' },
   ...prefixOption,
@@ -76,6 +81,6 @@ The exit code is 0 if nothing differs, 1 if something differs, and 2 on failure.
       line: 'diff /var/lib/etcd-before latest --store /srv/backups/etcd --key-file me.key',
     },
   ],
-  failure: 2,
+  failureExitCode: 2,
   load: async () => (await import('../actions/diff.ts')).diff,
 });

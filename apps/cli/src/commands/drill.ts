@@ -6,7 +6,7 @@ import {
   revisionOption,
   storeOption,
 } from '../options/shared-options.ts';
-import { flag, value } from '../options/option.ts';
+import { flag, valueOption } from '../options/option.ts';
 import { parseTimeout } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
@@ -14,19 +14,19 @@ export const drillOptions = {
   ...storeOption,
   ...clusterOption,
   ...revisionOption,
-  etcd: value('PATH', 'the etcd to start (default: the one on PATH)', undefined, { completes: 'file' }),
-  etcdutl: value(
+  etcd: valueOption('PATH', 'the etcd to start (default: the one on PATH)', undefined, { completes: 'file' }),
+  etcdutl: valueOption(
     'PATH',
     'the etcdutl to restore with, or etcdctl 3.4 (default: the one on PATH)',
     undefined,
     { completes: 'file' },
   ),
-  probe: value(
+  probe: valueOption(
     'COMMAND',
     'also run this shell command against the restored etcd; the drill fails if the command fails',
   ),
-  probeTimeout: value('TIME', 'stop the probe after this time (default: 5m)', parseTimeout),
-  tempDir: value(
+  probeTimeout: valueOption('TIME', 'stop the probe after this time (default: 5m)', parseTimeout),
+  tempDir: valueOption(
     'DIR',
     'folder for private temporary files, with space for twice the database (default: $TMPDIR or /tmp)',
     undefined,

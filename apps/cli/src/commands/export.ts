@@ -1,5 +1,5 @@
 import { prefixOption } from '../options/shared-options.ts';
-import { flag, required, value } from '../options/option.ts';
+import { flag, required, valueOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 import { manifestOptions, objectOptions } from './get.ts';
 import { inspectOptions } from './inspect-options.ts';
@@ -9,7 +9,7 @@ const { encryptionConfig } = objectOptions;
 
 export const exportOptions = {
   output: required(
-    value('DIR', 'the folder to write to; it must be new or empty', undefined, {
+    valueOption('DIR', 'the folder to write to; it must be new or empty', undefined, {
       letter: 'o',
       completes: 'folder',
     }),
@@ -18,7 +18,9 @@ export const exportOptions = {
     'include objects that controllers recreate, such as the pods of a deployment, endpoints and nodes',
   ),
   ...manifestOptions,
-  namespace: value('NAME', 'export all objects of this Kubernetes namespace', undefined, { letter: 'n' }),
+  namespace: valueOption('NAME', 'export all objects of this Kubernetes namespace', undefined, {
+    letter: 'n',
+  }),
   encryptionConfig,
   ...prefixOption,
   ...inspectOptions,

@@ -7,7 +7,7 @@ import {
   spoolOption,
   storeOption,
 } from '../options/shared-options.ts';
-import { value, withDefault, withFormerName } from '../options/option.ts';
+import { valueOption, withDefault, withFormerName } from '../options/option.ts';
 import { duration, parseTimeout } from '../options/value-parsers.ts';
 import { backupOptions, labelAndAttachOptions } from './backup.ts';
 import { defineCommand } from './command.ts';
@@ -19,11 +19,11 @@ export const followOptions = {
   interval: withFormerName(
     'every',
     withDefault(
-      value('TIME', 'how often to store the new changes, at least 1s (default: 1m)', parseInterval),
+      valueOption('TIME', 'how often to store the new changes, at least 1s (default: 1m)', parseInterval),
       60_000,
     ),
   ),
-  hashInterval: value(
+  hashInterval: valueOption(
     'TIME',
     'how often to request a hash from etcd if no compaction provides one, at least 10s (default: 1h)',
     (text) => parseInterval(text, 10),

@@ -5,19 +5,19 @@ import {
   outputOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { confirmation, flag, list, value, withFormerName } from '../options/option.ts';
+import { confirmationFlag, flag, listOption, valueOption, withFormerName } from '../options/option.ts';
 import { duration, futureTime, parseKeepCount, parseLabel, parseTimeout } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 const sharedOptions = { ...cacheOptions, ...keyOptions, ...outputOptions } as const;
 
 const defineKeepOption = (periods: string) =>
-  value('N', `keep one snapshot for each of the last N ${periods}`, parseKeepCount);
+  valueOption('N', `keep one snapshot for each of the last N ${periods}`, parseKeepCount);
 
 const keepChangeLogOption = {
   keepChangeLog: withFormerName(
     'keepFollowed',
-    value(
+    valueOption(
       'TIME',
       'how long `prune` keeps the change log for point-in-time recovery; 0 deletes all of it (default: 7d)',
       (text) => (text === '0' ? 0 : duration(text)),
@@ -28,8 +28,8 @@ const keepChangeLogOption = {
 export const forgetOptions = {
   ...storeOption,
   ...clusterOption,
-  label: list('KEY=VALUE', 'only consider snapshots with this label', parseLabel),
-  keepLast: value(
+  label: listOption('KEY=VALUE', 'only consider snapshots with this label', parseLabel),
+  keepLast: valueOption(
     'N',
     'keep the last N snapshots; -1 means unlimited, in all --keep options that take N',
     parseKeepCount,
@@ -39,17 +39,17 @@ export const forgetOptions = {
   keepWeekly: defineKeepOption('weeks'),
   keepMonthly: defineKeepOption('months'),
   keepYearly: defineKeepOption('years'),
-  keepWithin: value(
+  keepWithin: valueOption(
     'TIME',
     'keep all snapshots from this period, counted back from the newest snapshot, such as 2y5m7d3h',
   ),
-  timeZone: value(
+  timeZone: valueOption(
     'ZONE',
     'time zone for hours, days, weeks, months and years, such as Europe/Berlin (default: UTC)',
   ),
   backupInterval: withFormerName(
     'every',
-    value(
+    valueOption(
       'TIME',
       'expected time between backups, used to detect a flood of snapshots (default: the past average)',
       parseTimeout,
@@ -122,12 +122,12 @@ key.`,
 export const pinOptions = {
   ...storeOption,
   ...clusterOption,
-  until: value(
+  until: valueOption(
     'TIME',
     'keep the snapshot until this time, such as 2028-01-31 (default: forever)',
     futureTime,
   ),
-  undo: confirmation('remove the pin, so that the retention rules apply again'),
+  undo: confirmationFlag('remove the pin, so that the retention rules apply again'),
   ...sharedOptions,
 } as const;
 

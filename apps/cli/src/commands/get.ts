@@ -1,12 +1,12 @@
 import { type Recreatable } from '@etcd-kloset/kubernetes';
-import { choice, flag, list, value, withFormerName } from '../options/option.ts';
+import { choiceOption, flag, listOption, valueOption, withFormerName } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 import { inspectOptions } from './inspect-options.ts';
 import { snapshotArgument } from './show.ts';
 
 /** Options of commands that read Kubernetes objects. */
 export const objectOptions = {
-  namespace: value(
+  namespace: valueOption(
     'NAME',
     'the namespace of objects given by their kubectl name (default: default)',
     undefined,
@@ -14,7 +14,7 @@ export const objectOptions = {
       letter: 'n',
     },
   ),
-  encryptionConfig: list(
+  encryptionConfig: listOption(
     'FILE',
     'an EncryptionConfiguration to decrypt values that Kubernetes encrypted (default: the one attached to this or an earlier snapshot)',
     undefined,
@@ -28,7 +28,7 @@ const RECREATABLE: readonly Recreatable[] = ['volumes', 'addresses'];
 export const manifestOptions = {
   recreate: withFormerName(
     'anew',
-    list(
+    listOption(
       'WHAT',
       'let Kubernetes assign new `volumes` (claims start empty) or new `addresses` (services) when the manifests are applied',
       (text): Recreatable => {
@@ -44,7 +44,7 @@ export const manifestOptions = {
 export const getOptions = {
   format: withFormerName(
     'as',
-    choice('FORMAT', 'print Kubernetes objects as yaml or json (default: the stored value)', [
+    choiceOption('FORMAT', 'print Kubernetes objects as yaml or json (default: the stored value)', [
       'yaml',
       'json',
     ]),

@@ -7,7 +7,7 @@ import {
   spoolOption,
   storeOption,
 } from '../options/shared-options.ts';
-import { flag, value } from '../options/option.ts';
+import { flag, valueOption } from '../options/option.ts';
 import { pastTime } from '../options/value-parsers.ts';
 import { labelAndAttachOptions } from './backup.ts';
 import { defineCommand } from './command.ts';
@@ -15,7 +15,7 @@ import { defineCommand } from './command.ts';
 export const importOptions = {
   ...storeOption,
   ...clusterOption,
-  time: value(
+  time: valueOption(
     'TIME',
     'when the snapshot was taken, as a date or Unix time (default: from the file name, or else its modification time)',
     pastTime,

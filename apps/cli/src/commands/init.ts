@@ -1,6 +1,6 @@
 import { ADDRESS_FORMS } from '@etcd-kloset/storage/backends';
 import { outputOptions, storeOption } from '../options/shared-options.ts';
-import { flag, list, value, withFormerName, inGroup } from '../options/option.ts';
+import { flag, listOption, valueOption, withFormerName, inGroup } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 
 const retryTimeout: typeof storeOption.retryTimeout = {
@@ -9,8 +9,8 @@ const retryTimeout: typeof storeOption.retryTimeout = {
 };
 
 export const initOptions = {
-  recipient: list('[LABEL=]AGE1…', 'add this age recipient (public key) as an owner'),
-  passphraseFile: list(
+  recipient: listOption('[LABEL=]AGE1…', 'add this age recipient (public key) as an owner'),
+  passphraseFile: listOption(
     'FILE',
     'add an owner that uses the passphrase in the first line of this file',
     undefined,
@@ -18,7 +18,7 @@ export const initOptions = {
       completes: 'file',
     },
   ),
-  generateIdentity: list(
+  generateIdentity: listOption(
     'FILE',
     'generate an age identity, write it to this new file, and add it as an owner',
     undefined,
@@ -29,7 +29,7 @@ export const initOptions = {
   classic: flag('generate a classic (X25519) identity instead of a post-quantum one'),
   copyKeysFrom: withFormerName(
     'like',
-    value(
+    valueOption(
       'STORE',
       'use the keys of this existing store, so that snapshots can be copied between the two without a key',
       undefined,
@@ -39,7 +39,7 @@ export const initOptions = {
     ),
   ),
   ...inGroup('Store', {
-    store: value('STORE', 'an alternative to the STORE argument', undefined, { completes: 'folder' }),
+    store: valueOption('STORE', 'an alternative to the STORE argument', undefined, { completes: 'folder' }),
     retryTimeout,
   }),
   ...outputOptions,

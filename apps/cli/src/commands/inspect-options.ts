@@ -6,7 +6,7 @@ import {
   storeOption,
   timeOption,
 } from '../options/shared-options.ts';
-import { value } from '../options/option.ts';
+import { valueOption } from '../options/option.ts';
 import { thawOptions } from '../options/thaw-options.ts';
 import { parseWholeNumber } from '../options/value-parsers.ts';
 
@@ -14,7 +14,7 @@ import { parseWholeNumber } from '../options/value-parsers.ts';
 export const inspectOptions = {
   ...storeOption,
   ...clusterOption,
-  revision: value(
+  revision: valueOption(
     'N',
     "use the state at this etcd revision (default: the snapshot's last revision; see `restore-points`)",
     parseWholeNumber,

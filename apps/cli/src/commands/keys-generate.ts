@@ -1,13 +1,18 @@
 import { outputOptions } from '../options/shared-options.ts';
-import { required, value } from '../options/option.ts';
+import { required, valueOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 
 export const keysGenerateOptions = {
   output: required(
-    value('FILE', 'the new file for the owner key; the public recipient is written to FILE.pub', undefined, {
-      completes: 'file',
-      letter: 'o',
-    }),
+    valueOption(
+      'FILE',
+      'the new file for the owner key; the public recipient is written to FILE.pub',
+      undefined,
+      {
+        completes: 'file',
+        letter: 'o',
+      },
+    ),
   ),
   ...outputOptions,
 } as const;

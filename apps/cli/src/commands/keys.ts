@@ -1,11 +1,11 @@
 import { clusterOption, outputOptions, ownerKeyOptions, storeOption } from '../options/shared-options.ts';
-import { flag, list, required, value, withFormerName } from '../options/option.ts';
+import { flag, listOption, required, valueOption, withFormerName } from '../options/option.ts';
 import { duration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const keysListOptions = {
   ...storeOption,
-  credential: list(
+  credential: listOption(
     'FILE',
     'also show the age of this writer or maintenance key, and whether a rotation has replaced it',
     undefined,
@@ -34,8 +34,8 @@ export const keysList = defineCommand({
 });
 
 const newOwnerOptions = {
-  recipient: list('[LABEL=]AGE1…', 'add this age recipient (public key) as an owner'),
-  newPassphraseFile: list(
+  recipient: listOption('[LABEL=]AGE1…', 'add this age recipient (public key) as an owner'),
+  newPassphraseFile: listOption(
     'FILE',
     'add an owner that uses the passphrase in the first line of this file',
     undefined,
@@ -43,7 +43,7 @@ const newOwnerOptions = {
       completes: 'file',
     },
   ),
-  generateIdentity: list(
+  generateIdentity: listOption(
     'FILE',
     'generate an age identity, write it to this new file, and add it as an owner',
     undefined,
@@ -100,14 +100,14 @@ rotate --revoke\`.`,
 
 export const keysRotateOptions = {
   ...storeOption,
-  overlap: value(
+  overlap: valueOption(
     'TIME',
     'how long the old writer and maintenance keys stay valid, such as 12h or 7d (default: they expire immediately)',
     duration,
   ),
   revoke: withFormerName(
     'shutOut',
-    list(
+    listOption(
       'KEYFILE',
       "revoke this owner's access; you must also list every other owner who keeps access, except yourself",
       undefined,
@@ -146,7 +146,7 @@ backups, but can still read older ones if they can get a copy of them.`,
 
 const credentialOptions = {
   output: required(
-    value('FILE', 'the new file to write the key to', undefined, { completes: 'file', letter: 'o' }),
+    valueOption('FILE', 'the new file to write the key to', undefined, { completes: 'file', letter: 'o' }),
   ),
   ...ownerKeyOptions,
   ...outputOptions,

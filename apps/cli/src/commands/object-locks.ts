@@ -1,10 +1,10 @@
 import { keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
-import { inGroup, value } from '../options/option.ts';
+import { inGroup, valueOption } from '../options/option.ts';
 import { parseClusterName, parsePositiveNumber } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 const clusterNameOrIdOption = inGroup('Store', {
-  cluster: value(
+  cluster: valueOption(
     'NAME',
     "a cluster's name, which needs a key, or the 32 hex digits of its folder (default: all)",
     parseClusterName,
@@ -38,7 +38,7 @@ The exit code is 1 if an object that a snapshot needs is unlocked or missing.`,
 export const locksExtendOptions = {
   ...storeOption,
   ...clusterNameOrIdOption,
-  days: value(
+  days: valueOption(
     'DAYS',
     'how many days to lock the objects for (default: the period in the store URL or of the bucket)',
     parsePositiveNumber,

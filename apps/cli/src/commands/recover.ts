@@ -6,7 +6,14 @@ import {
   revisionOption,
   optionalStoreOption,
 } from '../options/shared-options.ts';
-import { confirmation, choice, flag, list, value, withFormerName } from '../options/option.ts';
+import {
+  confirmationFlag,
+  choiceOption,
+  flag,
+  listOption,
+  valueOption,
+  withFormerName,
+} from '../options/option.ts';
 import { duration, parseWholeNumber } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
@@ -21,11 +28,16 @@ export const recoverOptions = {
   ...optionalStoreOption,
   ...clusterOption,
   ...revisionOption,
-  ssh: list('HOST,…', 'recover these control-plane hosts from this machine, over ssh', parseSshDestination, {
-    commas: true,
-    commandLineOnly: true,
-  }),
-  rejoin: list(
+  ssh: listOption(
+    'HOST,…',
+    'recover these control-plane hosts from this machine, over ssh',
+    parseSshDestination,
+    {
+      commas: true,
+      commandLineOnly: true,
+    },
+  ),
+  rejoin: listOption(
     'HOST,…',
     'join these returning hosts to the cluster of the --ssh hosts',
     parseSshDestination,
@@ -37,16 +49,21 @@ export const recoverOptions = {
   dryRun: flag('only show the plan', { letter: 'n', commandLineOnly: true }),
   check: flag('only check that etcd, Kubernetes and the backups work', { commandLineOnly: true }),
   requireChecks: flag('exit with 1 if a check fails (default: with --ssh and --check)'),
-  checkTimeout: value('TIME', 'how long to wait for the checks to pass (default: 5m)', duration),
-  sshProgram: value(
+  checkTimeout: valueOption('TIME', 'how long to wait for the checks to pass (default: 5m)', duration),
+  sshProgram: valueOption(
     'FILE',
     "the release archive for the hosts, if their platform is not this machine's",
     undefined,
     { completes: 'file' },
   ),
-  recoveryPlan: value('FILE', 'follow the recovery plan that the first host wrote to this file', undefined, {
-    completes: 'file',
-  }),
+  recoveryPlan: valueOption(
+    'FILE',
+    'follow the recovery plan that the first host wrote to this file',
+    undefined,
+    {
+      completes: 'file',
+    },
+  ),
   fromMember: flag('recover from the data of the member on this host instead of a snapshot', {
     commandLineOnly: true,
   }),
@@ -55,8 +72,8 @@ export const recoverOptions = {
     { commandLineOnly: true },
   ),
   undo: flag('restore the data that the last recovery on this host moved aside', { commandLineOnly: true }),
-  yes: confirmation('do not ask for confirmation'),
-  otherCluster: confirmation(
+  yes: confirmationFlag('do not ask for confirmation'),
+  otherCluster: confirmationFlag(
     'restore a backup that shares no member, certificate authority or data with the hosts',
   ),
   dropOtherMembers: withFormerName(
@@ -65,7 +82,7 @@ export const recoverOptions = {
       commandLineOnly: true,
     }),
   ),
-  distribution: choice('NAME', 'how etcd is run on this host (default: detected)', [
+  distribution: choiceOption('NAME', 'how etcd is run on this host (default: detected)', [
     'kubeadm',
     'systemd',
     'k3s',
@@ -73,28 +90,28 @@ export const recoverOptions = {
     'openshift',
     'talos',
   ]),
-  member: value(
+  member: valueOption(
     'UNIT|MANIFEST',
     'the systemd unit or static pod manifest of etcd, if several run on this host',
   ),
-  name: value('NAME', 'name of the member on this host (default: detected)'),
-  initialCluster: value(
+  name: valueOption('NAME', 'name of the member on this host (default: detected)'),
+  initialCluster: valueOption(
     'NAME=URL,…',
     'all members of the new cluster with their peer URLs (default: from etcd or the last snapshot)',
   ),
-  initialAdvertisePeerUrls: value('URL,…', 'peer URLs of the member on this host (default: detected)'),
-  dataDir: value('DIR', 'data directory of etcd on this host (default: detected)', undefined, {
+  initialAdvertisePeerUrls: valueOption('URL,…', 'peer URLs of the member on this host (default: detected)'),
+  dataDir: valueOption('DIR', 'data directory of etcd on this host (default: detected)', undefined, {
     completes: 'folder',
   }),
-  walDir: value('DIR', 'WAL directory of etcd, if it is separate (default: detected)', undefined, {
+  walDir: valueOption('DIR', 'WAL directory of etcd, if it is separate (default: detected)', undefined, {
     completes: 'folder',
   }),
-  bumpRevision: value(
+  bumpRevision: valueOption(
     'N',
     'amount to add to the revision (default: for Kubernetes, enough billions to exceed every known revision; otherwise 0)',
     parseWholeNumber,
   ),
-  etcdutl: value(
+  etcdutl: valueOption(
     'PATH',
     'the etcdutl to use (default: the best match on this host, including container images)',
     undefined,
@@ -102,7 +119,7 @@ export const recoverOptions = {
       completes: 'file',
     },
   ),
-  hostRoot: value(
+  hostRoot: valueOption(
     'DIR',
     "where the host's root file system is mounted, when run in a pod (default: /)",
     undefined,

@@ -1,5 +1,5 @@
 import { compareWithReleased } from '@etcd-kloset/testing';
-import { toFlagName, listVariableNames } from '../options/option.ts';
+import { toFlagName, listEnvVariableNames } from '../options/option.ts';
 import { allCommands } from './all-commands.ts';
 import { type Argument } from './command.ts';
 
@@ -26,7 +26,7 @@ it('the command line has every command, argument, flag and variable that was rel
           (each) => `${name} ${toFlagName(each)}${value}${required ? ' (required)' : ''}`,
         ),
         ...(letter === undefined ? [] : [`${name} -${letter}${value}`]),
-        ...listVariableNames(key, option).map((variable) => `${name} ${variable}=`),
+        ...listEnvVariableNames(key, option).map((variable) => `${name} ${variable}=`),
       ];
     }),
   ]);

@@ -5,20 +5,25 @@ import {
   ownerKeyOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { confirmation, flag, value } from '../options/option.ts';
+import { confirmationFlag, flag, valueOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 
 export const repairOptions = {
   ...storeOption,
   ...clusterOption,
-  from: value('STORE', 'fetch intact objects from this store, which must have the same keys', undefined, {
-    completes: 'folder',
-  }),
+  from: valueOption(
+    'STORE',
+    'fetch intact objects from this store, which must have the same keys',
+    undefined,
+    {
+      completes: 'folder',
+    },
+  ),
   readAll: flag(
     'read every object first (default: repair only missing objects and those that `check` recorded as corrupt)',
   ),
-  yes: confirmation('do not ask for confirmation'),
-  tempDir: value('DIR', 'folder for private temporary files (default: $TMPDIR or /tmp)', undefined, {
+  yes: confirmationFlag('do not ask for confirmation'),
+  tempDir: valueOption('DIR', 'folder for private temporary files (default: $TMPDIR or /tmp)', undefined, {
     completes: 'folder',
   }),
   ...cacheOptions,

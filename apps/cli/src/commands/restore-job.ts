@@ -8,5 +8,5 @@ export const restoreJob = defineCommand({
   arguments: [{ name: '<task>', about: 'the task, as JSON', completes: 'nothing' }],
   options: restoreJobOptions,
   examples: [{ what: 'as the controller starts it', line: 'restore-job TASK' }],
-  load: async () => (await import('../actions/restore-job.ts')).restoreJob,
+  load: async () => (await import('../actions/restore-job.ts')).runRestoreJob,
 });

@@ -6,17 +6,22 @@ import {
   prefixOption,
   storeOption,
 } from '../options/shared-options.ts';
-import { value } from '../options/option.ts';
+import { valueOption } from '../options/option.ts';
 import { parseRevisionNumber, pastTime } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const restorePointsOptions = {
   ...storeOption,
   ...clusterOption,
-  at: value('TIME', 'show the restore points closest to this time, such as 2026-11-24T14:05:00Z', pastTime, {
-    commandLineOnly: true,
-  }),
-  revision: value('N', 'show which snapshot contains this revision', parseRevisionNumber, {
+  at: valueOption(
+    'TIME',
+    'show the restore points closest to this time, such as 2026-11-24T14:05:00Z',
+    pastTime,
+    {
+      commandLineOnly: true,
+    },
+  ),
+  revision: valueOption('N', 'show which snapshot contains this revision', parseRevisionNumber, {
     commandLineOnly: true,
   }),
   ...prefixOption,
@@ -58,5 +63,5 @@ keys under the prefix changed, and the revision before the largest deletion; thi
       line: 'restore-points --store /srv/backups/etcd --cluster prod --key-file w.key',
     },
   ],
-  load: async () => (await import('../actions/restore-points.ts')).listRestorePoints,
+  load: async () => (await import('../actions/restore-points.ts')).printRestorePoints,
 });

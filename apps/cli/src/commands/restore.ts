@@ -7,7 +7,7 @@ import {
   revisionOption,
   storeOption,
 } from '../options/shared-options.ts';
-import { confirmation, flag, value, withFormerName } from '../options/option.ts';
+import { confirmationFlag, flag, valueOption, withFormerName } from '../options/option.ts';
 import { thawOptions } from '../options/thaw-options.ts';
 import { parseWholeNumber } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
@@ -18,14 +18,14 @@ export const restoreOptions = {
   ...clusterOption,
   ...revisionOption,
   ...prefixOption,
-  output: value('FILE', 'write a snapshot file for `etcdutl snapshot restore`', undefined, {
+  output: valueOption('FILE', 'write a snapshot file for `etcdutl snapshot restore`', undefined, {
     completes: 'file',
     letter: 'o',
   }),
-  dataDir: value('DIR', 'create a data directory for etcd, using etcdutl', undefined, {
+  dataDir: valueOption('DIR', 'create a data directory for etcd, using etcdutl', undefined, {
     completes: 'folder',
   }),
-  walDir: value(
+  walDir: valueOption(
     'DIR',
     'with --data-dir: the WAL directory, for an etcd that runs with --wal-dir',
     undefined,
@@ -33,20 +33,23 @@ export const restoreOptions = {
       completes: 'folder',
     },
   ),
-  attachments: value('DIR', "write the snapshot's attached files to this folder", undefined, {
+  attachments: valueOption('DIR', "write the snapshot's attached files to this folder", undefined, {
     completes: 'folder',
   }),
-  name: value('NAME', 'with --data-dir: the name of this member'),
-  initialCluster: value('NAME=URL,…', 'with --data-dir: all members of the new cluster with their peer URLs'),
-  initialClusterToken: value(
+  name: valueOption('NAME', 'with --data-dir: the name of this member'),
+  initialCluster: valueOption(
+    'NAME=URL,…',
+    'with --data-dir: all members of the new cluster with their peer URLs',
+  ),
+  initialClusterToken: valueOption(
     'TOKEN',
     'with --data-dir: the cluster token, which must be the same on all members (default: a new one)',
   ),
-  initialAdvertisePeerUrls: value(
+  initialAdvertisePeerUrls: valueOption(
     'URL,…',
     'with --data-dir: the peer URLs of this member (default: as in --initial-cluster)',
   ),
-  bumpRevision: value(
+  bumpRevision: valueOption(
     'N',
     'amount to add to the revision (default: with --data-dir for Kubernetes, enough billions to exceed every stored revision; otherwise 0)',
     parseWholeNumber,
@@ -54,9 +57,11 @@ export const restoreOptions = {
   markCompacted: flag('mark all earlier revisions as compacted (default: if the revision is bumped)'),
   allowIncomplete: withFormerName(
     'incomplete',
-    confirmation('restore the remaining data of a snapshot that has permanently lost rows (see `repair`)'),
+    confirmationFlag(
+      'restore the remaining data of a snapshot that has permanently lost rows (see `repair`)',
+    ),
   ),
-  etcdutl: value(
+  etcdutl: valueOption(
     'PATH',
     'with --data-dir: the etcdutl to use, or etcdctl 3.4 (default: the one on PATH)',
     undefined,

@@ -1,4 +1,4 @@
-import { confirmation, flag, value } from '../options/option.ts';
+import { confirmationFlag, flag, valueOption } from '../options/option.ts';
 import {
   cacheOptions,
   clusterOption,
@@ -29,25 +29,27 @@ export const setupOptions = {
   ...optionalStoreOption,
   ...clusterOption,
   ssh: { ...recoverOptions.ssh, about: 'set up these etcd hosts over ssh (default: this host)' },
-  heartbeat: value(
+  heartbeat: valueOption(
     'URL',
     'ping this URL of healthchecks.io or a similar service while the backups are healthy',
   ),
-  notify: value('FILE', 'send problems to the `webhooks` of this configuration file', undefined, {
+  notify: valueOption('FILE', 'send problems to the `webhooks` of this configuration file', undefined, {
     completes: 'file',
   }),
-  interval: value(
+  interval: valueOption(
     'TIME',
     'how often continuous backup stores the new changes, from 1s to 1m (default: 1m)',
     parseHostFollowInterval,
   ),
-  hostCredentials: value(
+  hostCredentials: valueOption(
     'FILE',
     "the AWS credentials file for the hosts (default: keep theirs, or copy this machine's access key)",
     undefined,
     { completes: 'file' },
   ),
-  allowDelete: confirmation('let the hosts delete backups that no Object Lock protects, and apply retention'),
+  allowDelete: confirmationFlag(
+    'let the hosts delete backups that no Object Lock protects, and apply retention',
+  ),
   retentionOnly: flag('install only retention and checks, on a machine outside the cluster', {
     commandLineOnly: true,
   }),

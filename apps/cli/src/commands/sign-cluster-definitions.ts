@@ -1,10 +1,10 @@
 import { keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
-import { confirmation, required, value } from '../options/option.ts';
+import { confirmationFlag, required, valueOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 
 export const definitionsKeyOptions = {
   output: required(
-    value('FILE', 'new file for the private key; the public key is written to FILE.pub', undefined, {
+    valueOption('FILE', 'new file for the private key; the public key is written to FILE.pub', undefined, {
       completes: 'file',
       letter: 'o',
     }),
@@ -27,9 +27,9 @@ This command needs neither a store nor running services.`,
 export const definitionsSignOptions = {
   ...storeOption,
   signingKeyFile: required(
-    value('FILE', 'the private key from `services signing-key`', undefined, { completes: 'file' }),
+    valueOption('FILE', 'the private key from `services signing-key`', undefined, { completes: 'file' }),
   ),
-  yes: confirmation('sign all definitions without asking'),
+  yes: confirmationFlag('sign all definitions without asking'),
   ...keyOptions,
   ...outputOptions,
 } as const;

@@ -5,14 +5,14 @@ import {
   outputOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { flag, list } from '../options/option.ts';
+import { flag, listOption } from '../options/option.ts';
 import { parseLabel } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const snapshotsOptions = {
   ...storeOption,
   ...clusterOption,
-  label: list('KEY=VALUE', 'only snapshots with this label', parseLabel),
+  label: listOption('KEY=VALUE', 'only snapshots with this label', parseLabel),
   forgotten: flag('list the forgotten snapshots that `prune` has not deleted yet'),
   sizes: flag('show the stored size of each cluster, and the size of the same snapshots as plain files'),
   ...cacheOptions,

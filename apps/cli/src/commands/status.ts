@@ -5,37 +5,41 @@ import {
   outputOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { confirmation, list, value, withFormerName } from '../options/option.ts';
+import { confirmationFlag, listOption, valueOption, withFormerName } from '../options/option.ts';
 import { duration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const statusOptions = {
   ...storeOption,
   ...clusterOption,
-  maxAge: value(
+  maxAge: valueOption(
     'TIME',
     'fail if the newest verified backup is older than this, such as 90s, 2h or 1d (default: no limit)',
     duration,
   ),
-  warnAge: value(
+  warnAge: valueOption(
     'TIME',
     'warn if the newest verified backup is older than this; the exit code stays 0',
     duration,
   ),
-  requireDrill: value('TIME', 'fail unless the last drill passed within this time, such as 30d', duration),
+  requireDrill: valueOption(
+    'TIME',
+    'fail unless the last drill passed within this time, such as 30d',
+    duration,
+  ),
   maxLag: withFormerName(
     'maxBehind',
-    value(
+    valueOption(
       'TIME',
       'fail if the newest change stored by continuous backup is older than this; 5m suits Kubernetes, which writes constantly',
       duration,
     ),
   ),
-  acknowledge: confirmation(
+  acknowledge: confirmationFlag(
     'close the open mass deletions, and the alert for a follower that was stopped on purpose',
   ),
-  ignoreNamespace: list('PATTERN', 'do not report deletions in these namespaces, such as ci-*'),
-  textfile: value(
+  ignoreNamespace: listOption('PATTERN', 'do not report deletions in these namespaces, such as ci-*'),
+  textfile: valueOption(
     'FILE',
     'also write metrics to this file, for the textfile collector of node_exporter',
     undefined,

@@ -1,5 +1,5 @@
 import { etcdOptions, spoolOption } from '../options/shared-options.ts';
-import { confirmation, flag, value, withFormerName } from '../options/option.ts';
+import { confirmationFlag, flag, valueOption, withFormerName } from '../options/option.ts';
 import { parseClusterName } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 import { inspectOptions } from './inspect-options.ts';
@@ -7,20 +7,20 @@ import { snapshotArgument } from './show.ts';
 
 export const writeBackOptions = {
   prefix: flag('treat each KEY as a plain prefix, as etcdctl does', { commandLineOnly: true }),
-  overwrite: confirmation('also overwrite keys that now have a different value'),
+  overwrite: confirmationFlag('also overwrite keys that now have a different value'),
   deleteExtra: withFormerName(
     'deleteOthers',
-    confirmation('delete keys that exist now but are not in the snapshot'),
+    confirmationFlag('delete keys that exist now but are not in the snapshot'),
   ),
-  withLeases: confirmation(
+  withLeases: confirmationFlag(
     'also restore leased keys, together with their leases; a recreated lease expires unless a client renews it',
   ),
-  makePermanent: confirmation(
+  makePermanent: confirmationFlag(
     'also restore leased keys, but without their leases, so that they never expire',
   ),
   resume: withFormerName(
     'goOn',
-    value(
+    valueOption(
       'SNAPSHOT',
       'resume an interrupted write-back, given the id of the backup that it took; later writes by others are kept',
       undefined,
@@ -28,10 +28,10 @@ export const writeBackOptions = {
     ),
   ),
   dryRun: flag('only show what would be written', { letter: 'n' }),
-  yes: confirmation('do not ask for confirmation'),
+  yes: confirmationFlag('do not ask for confirmation'),
   targetCluster: withFormerName(
     'intoCluster',
-    value(
+    valueOption(
       'NAME',
       "name of the target cluster in the store, if it is not the snapshot's cluster",
       parseClusterName,
@@ -40,7 +40,7 @@ export const writeBackOptions = {
   ),
   bypassApiServer: withFormerName(
     'writePastTheApiServer',
-    confirmation('write Kubernetes objects directly to etcd, bypassing the API server'),
+    confirmationFlag('write Kubernetes objects directly to etcd, bypassing the API server'),
   ),
   ...etcdOptions,
   ...spoolOption,

@@ -85,11 +85,11 @@ function buildFishCommandCompletions({ path, flags, subcommands, completes }: Co
     subcommandNames === '' ? '' : `not __fish_seen_subcommand_from ${subcommandNames}`;
   const condition = [subcommandCondition, noSubcommandCondition].filter((part) => part !== '').join('; and ');
   const linePrefix = `complete -c ${PROGRAM} -n ${quoteForFish(condition === '' ? 'true' : condition)}`;
-  const argument = buildFishValueCompletion(completes);
+  const argumentCompletion = buildFishValueCompletion(completes);
   return [
     ...subcommands.map(({ name, about }) => `${linePrefix} -a ${name} -d ${quoteForFish(about)}`),
     ...flags.map((flag) => `${linePrefix} ${formatFishFlag(flag)}`),
-    ...(argument === '' ? [] : [`${linePrefix} ${argument}`]),
+    ...(argumentCompletion === '' ? [] : [`${linePrefix} ${argumentCompletion}`]),
   ];
 }
 

@@ -1,4 +1,4 @@
-import { errorDocument } from '../output/failure.ts';
+import { toErrorDocument } from '../output/failure.ts';
 
 /** The result for one snapshot. `missing` means that it would be copied without `--dry-run`. */
 export interface SnapshotOutcome {
@@ -36,8 +36,8 @@ export function toOutcomeDocument(
   {
     keys,
     snapshots,
-    followed,
-    followedIgnored = 0,
+    followed: changeLogObjectCount,
+    followedIgnored: ignoredChangeLogCount = 0,
     changeLogIncomplete,
     objects,
     bytes,
@@ -53,10 +53,10 @@ export function toOutcomeDocument(
       cluster,
       clusterName: clusterName ?? null,
       state,
-      error: error === undefined ? null : errorDocument(error),
+      error: error === undefined ? null : toErrorDocument(error),
     })),
-    followed,
-    followedIgnored,
+    followed: changeLogObjectCount,
+    followedIgnored: ignoredChangeLogCount,
     changeLogIncomplete,
     objects: objects ?? null,
     bytes: bytes ?? null,

@@ -31,11 +31,11 @@ export async function copyWithReencryption(
   rings: CopyKeys,
   spoolFolder: string | undefined,
 ): Promise<CopyOutcome | ExitCode> {
-  const { from, to, chosen: chosenSnapshots, dryRun, report, signal } = work;
+  const { from, to, chosenSnapshots, dryRun, report, signal } = work;
   const outcomes: SnapshotOutcome[] = [];
   const isInTarget = createSnapshotExistsCheck(to, rings.to);
   if (!dryRun && from.storage.cold !== undefined) {
-    const retrievalExitCode = await work.makeReadable(
+    const retrievalExitCode = await work.retrieveColdChunks(
       await listChunksOfUncopiedSnapshots(work, rings, isInTarget),
     );
     if (retrievalExitCode !== undefined) return retrievalExitCode;
@@ -48,7 +48,7 @@ export async function copyWithReencryption(
     const { markers } = await listClusterObjects(source, signal);
     for (const [index, id] of snapshots.entries()) {
       signal.throwIfAborted();
-      const sharedFields = { snapshot: id, cluster, clusterName: work.names.get(cluster) };
+      const sharedFields = { snapshot: id, cluster, clusterName: work.clusterNamesById.get(cluster) };
       try {
         const { summary, map } = await readSnapshotWithRepairs({ cluster: source, id, markers });
         const fieldsWithName = { ...sharedFields, clusterName: summary.cluster };
@@ -100,12 +100,12 @@ export async function copyWithReencryption(
  * when they are copied.
  */
 async function listChunksOfUncopiedSnapshots(
-  { from, chosen }: CopyWork,
+  { from, chosenSnapshots }: CopyWork,
   rings: CopyKeys,
   isInTarget: (clusterName: string, snapshot: string) => Promise<boolean>,
 ): Promise<ClusterChunks[]> {
   const clusterChunks: ClusterChunks[] = [];
-  for (const { cluster, snapshots } of chosen) {
+  for (const { cluster, snapshots } of chosenSnapshots) {
     const chunks = new Map<string, number | undefined>();
     const source = clusterById(from, rings.from, cluster);
     const { markers } = await listClusterObjects(source);

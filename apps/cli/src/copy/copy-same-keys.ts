@@ -10,7 +10,7 @@ import {
 import { type WantedChunks } from '@etcd-kloset/restore';
 import { type ExitCode } from '../commands/command.ts';
 import { type Report } from '../output/report.ts';
-import { shellCommand } from '../output/shell-command.ts';
+import { formatShellCommand } from '../output/shell-command.ts';
 import { type ClusterSnapshots } from './choose-snapshots.ts';
 import { NO_KEY_FILES, type CopyOutcome, type SnapshotOutcome } from './copy-outcome.ts';
 
@@ -24,14 +24,14 @@ export interface ClusterChunks {
 export interface CopyWork {
   readonly from: Store;
   readonly to: Store;
-  readonly chosen: readonly ClusterSnapshots[];
+  readonly chosenSnapshots: readonly ClusterSnapshots[];
   /** Maps cluster folders to cluster names, as far as they are known. */
-  readonly names: ReadonlyMap<string, string>;
+  readonly clusterNamesById: ReadonlyMap<string, string>;
   /** The destination as it was given on the command line. */
   readonly toAddress: string;
   readonly dryRun: boolean;
   /** Retrieves source chunks from cold storage. Returns an exit code if they are not readable yet. */
-  readonly makeReadable: (neededChunks: readonly ClusterChunks[]) => Promise<ExitCode | undefined>;
+  readonly retrieveColdChunks: (neededChunks: readonly ClusterChunks[]) => Promise<ExitCode | undefined>;
   readonly report: Report;
   readonly signal: AbortSignal;
 }
@@ -42,24 +42,29 @@ export interface CopyWork {
  * @returns an exit code instead of the outcome if chunks must first be retrieved from cold storage
  */
 export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | ExitCode> {
-  const { from, to, chosen: chosenSnapshots, dryRun, report, signal } = work;
+  const { from, to, chosenSnapshots, dryRun, report, signal } = work;
   const plans: CopyPlan[] = [];
   for (const { cluster: clusterId, snapshots } of chosenSnapshots) {
     plans.push(await planCopy(from, to, clusterId, snapshots, signal));
   }
   if (!dryRun) {
-    const retrievalExitCode = await work.makeReadable(plans);
+    const retrievalExitCode = await work.retrieveColdChunks(plans);
     if (retrievalExitCode !== undefined) return retrievalExitCode;
   }
   const keyFiles = dryRun ? NO_KEY_FILES : await copyAndReportKeyFiles(work);
   const expectedBytes = plans.reduce((sum, { bytes }) => sum + bytes, 0);
   const outcomes: SnapshotOutcome[] = [];
-  let objects = 0;
+  let copiedObjectCount = 0;
   let bytes = 0;
   const onCopied = (size: number): void => {
-    objects++;
+    copiedObjectCount++;
     bytes += size;
-    report.progress({ stage: 'copy', objects, bytes, expected: Math.max(expectedBytes, bytes) });
+    report.progress({
+      stage: 'copy',
+      objects: copiedObjectCount,
+      bytes,
+      expected: Math.max(expectedBytes, bytes),
+    });
   };
   const changeLogTotals = { objects: 0, bytes: 0, ignored: 0, isIncomplete: false };
   const copyPlannedChangeLog = async (plan: CopyPlan): Promise<void> => {
@@ -104,13 +109,17 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
     followed: changeLogTotals.objects,
     followedIgnored: changeLogTotals.ignored,
     changeLogIncomplete: changeLogTotals.isIncomplete,
-    ...(dryRun ? plannedTotals : { objects, bytes }),
+    ...(dryRun ? plannedTotals : { objects: copiedObjectCount, bytes }),
     keyFiles,
   };
 }
 
-function createOutcomeRecorder({ names }: CopyWork, clusterId: string, outcomes: SnapshotOutcome[]) {
-  const clusterName = names.get(clusterId);
+function createOutcomeRecorder(
+  { clusterNamesById }: CopyWork,
+  clusterId: string,
+  outcomes: SnapshotOutcome[],
+) {
+  const clusterName = clusterNamesById.get(clusterId);
   return {
     all(state: SnapshotOutcome['state'], snapshots: readonly string[]): void {
       for (const snapshot of snapshots) outcomes.push({ snapshot, cluster: clusterId, clusterName, state });
@@ -129,16 +138,20 @@ async function copyAndReportKeyFiles({
   report,
   signal,
 }: CopyWork): Promise<CopyOutcome['keyFiles']> {
-  const { carried, onlyThere, damaged: damagedKeyFiles } = await copyKeyFiles(from, to, signal);
-  for (const name of carried)
+  const {
+    carried: copiedKeyFiles,
+    onlyThere: destinationOnlyKeyFiles,
+    damaged: damagedKeyFiles,
+  } = await copyKeyFiles(from, to, signal);
+  for (const name of copiedKeyFiles)
     report.note(`copied the key file ${name}: its owner can now decrypt both stores`);
   for (const sentence of damagedKeyFiles) report.warn(`a key file was not copied: ${sentence}`);
-  for (const name of onlyThere) {
-    const command = shellCommand(['etcd-kloset', 'keys', 'remove', name, '--store', toAddress]);
+  for (const name of destinationOnlyKeyFiles) {
+    const command = formatShellCommand(['etcd-kloset', 'keys', 'remove', name, '--store', toAddress]);
     report.warn(
       `only ${to.storage.url} has the key file ${name}, so its owner can still decrypt that store. If it was removed from the ` +
         `source, remove it from the destination too: ${command}`,
     );
   }
-  return { carried, onlyThere };
+  return { carried: copiedKeyFiles, onlyThere: destinationOnlyKeyFiles };
 }

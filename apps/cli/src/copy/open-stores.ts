@@ -14,12 +14,17 @@ import {
 import { isStorageError, type Storage, StorageError } from '@etcd-kloset/storage';
 import { type Invocation } from '../commands/command.ts';
 import { type copyOptions } from '../commands/copy.ts';
-import { shellCommand } from '../output/shell-command.ts';
+import { formatShellCommand } from '../output/shell-command.ts';
 import { resolveRemoteCacheFolder } from '../store/cache-folder.ts';
 import { buildStoreOpeningOptions, requireStoreId } from '../store/store-identity.ts';
-import { chooseKey, type GivenKeys, type KeyContext, openGivenKey } from '../store/open-keys-from-options.ts';
+import {
+  chooseKeyRole,
+  type GivenKeys,
+  type KeyContext,
+  openGivenKey,
+} from '../store/open-keys-from-options.ts';
 import { withStorage } from '../store/with-storage.ts';
-import { warnOncePerRecoveredObject } from '../store/with-store.ts';
+import { createRecoveredObjectWarner } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { type CopyKeys } from './copy-reencrypted.ts';
 
@@ -37,7 +42,7 @@ export async function withSourceAndDestination<T>(
     const sourceStore = await openStore(source, {
       ...buildStoreOpeningOptions(source, { storeId: options.storeId, environment, report }),
       cache: cacheFolder === undefined ? undefined : { folder: cacheFolder, warn: report.warn },
-      onRecovered: warnOncePerRecoveredObject(report),
+      onRecovered: createRecoveredObjectWarner(report),
     });
     const destinationState = { isOpen: false };
     try {
@@ -62,7 +67,7 @@ export async function withSourceAndDestination<T>(
 /** Adds advice to create the destination if it does not exist yet. */
 function withInitAdvice(error: unknown, { from, to }: { from: string; to: string }): unknown {
   if (!isKlosetError(error)) return error;
-  const advice = `Create it first: ${shellCommand(['etcd-kloset', 'init', to, '--copy-keys-from', from])}`;
+  const advice = `Create it first: ${formatShellCommand(['etcd-kloset', 'init', to, '--copy-keys-from', from])}`;
   const errorDetails = { advice, context: error.context, cause: error };
   const isStoreMissing = error.code === 'store.not-a-store' && error.context['object'] === undefined;
   if (error instanceof KlosetStoreError && isStoreMissing) {
@@ -110,10 +115,10 @@ export async function openSourceAndDestinationKeys(
       option === 'keeperKeyFile' ? 'default' : sourceOf(DESTINATION_OPTION_NAMES[option]),
   };
   const missingKeys = [
-    ...(chooseKey(keyContext.given, keyContext.sourceOf, 'decrypt') === 'owner'
+    ...(chooseKeyRole(keyContext.given, keyContext.sourceOf, 'decrypt') === 'owner'
       ? []
       : [`the owner key of ${from.storage.url} (--key-file or --passphrase-file)`]),
-    ...(chooseKey(targetKeyContext.given, targetKeyContext.sourceOf, 'backup') === undefined
+    ...(chooseKeyRole(targetKeyContext.given, targetKeyContext.sourceOf, 'backup') === undefined
       ? [`a key of ${to.storage.url} (--to-key-file or --to-passphrase-file)`]
       : []),
   ];

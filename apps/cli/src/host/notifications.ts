@@ -30,15 +30,15 @@ export async function monitorCluster(invocation: UnitInvocation, settings: HostS
   const { options, report, signal } = invocation;
   const policy = toStatusPolicy(options, new Date());
   const notifyOfProblems = async (cluster: Cluster, name: string): Promise<boolean> => {
-    const state = await openSharedNotifierState(invocation, cluster);
-    const previousProblems = (await state.load())?.list;
-    const { list } = await readStoreStatus(cluster.store, cluster.ring, {
+    const stateStore = await openSharedNotifierState(invocation, cluster);
+    const previousProblems = (await stateStore.load())?.list;
+    const { list: problemList } = await readStoreStatus(cluster.store, cluster.ring, {
       ...policy,
       cluster: name,
       previous: previousProblems,
     });
-    for (const { cause } of list.problems) report.warn(cause);
-    return sendNotifications(invocation, state, list, settings.channels);
+    for (const { cause } of problemList.problems) report.warn(cause);
+    return sendNotifications(invocation, stateStore, problemList, settings.channels);
   };
   let areChannelsUpToDate: boolean;
   try {
@@ -50,13 +50,13 @@ export async function monitorCluster(invocation: UnitInvocation, settings: HostS
       message: `${settings.name} cannot use it: ${error.message}`,
       advice: error.advice,
     };
-    const state = openLocalNotifierState(invocation, 'failure');
-    const previousProblems = (await state.load())?.list;
-    const list = listProblemsOfUnavailableStore(redactUrl(options.store), failure, {
+    const stateStore = openLocalNotifierState(invocation, 'failure');
+    const previousProblems = (await stateStore.load())?.list;
+    const problemList = listProblemsOfUnavailableStore(redactUrl(options.store), failure, {
       ...policy,
       previous: previousProblems,
     });
-    await sendNotifications(invocation, state, list, settings.channels);
+    await sendNotifications(invocation, stateStore, problemList, settings.channels);
     throw error;
   }
   return (await reportUnitOutcome(invocation, settings, undefined)) && areChannelsUpToDate ? 0 : 1;
@@ -73,20 +73,20 @@ export async function reportUnitOutcome(
   { channels }: HostSettings,
   failure: Evidence | undefined,
 ): Promise<boolean> {
-  const state = openLocalNotifierState(invocation, 'failure');
-  const previousProblems = failure && (await state.load())?.list;
-  const list = listProblems(failure ?? { clusters: [], stores: [] }, {
+  const stateStore = openLocalNotifierState(invocation, 'failure');
+  const previousProblems = failure && (await stateStore.load())?.list;
+  const problemList = listProblems(failure ?? { clusters: [], stores: [] }, {
     now: new Date(),
     previous: previousProblems,
   });
   const nonHeartbeatChannels = channels.filter(({ format }) => format !== 'heartbeat');
-  return sendNotifications(invocation, state, list, nonHeartbeatChannels);
+  return sendNotifications(invocation, stateStore, problemList, nonHeartbeatChannels);
 }
 
 function sendNotifications(
   { options, report, signal }: UnitInvocation,
   state: NotifierStateStore,
-  list: ProblemList,
+  problemList: ProblemList,
   channels: readonly HostChannel[],
 ): Promise<boolean> {
   const notifier = new Notifier(state, {
@@ -94,13 +94,13 @@ function sendNotifications(
       if (failure !== undefined) report.warn(`${channel} was not notified: ${describeError(failure.error)}`);
     },
   });
-  const round = {
-    list,
+  const notificationRound = {
+    list: problemList,
     labels: new Map(options.cluster === undefined ? [] : [[options.cluster, {}]]),
     channels: channels.map(toChannelSettings),
     findStoreAddress: () => toPortableAddress(options.store),
   };
-  return notifier.notify(round, signal);
+  return notifier.runDeliveryRound(notificationRound, signal);
 }
 
 /**
@@ -111,16 +111,16 @@ async function openSharedNotifierState(
   invocation: UnitInvocation,
   cluster: Cluster,
 ): Promise<NotifierStateStore> {
-  const localState = openLocalNotifierState(invocation, `cluster-${cluster.id}`);
+  const localStateStore = openLocalNotifierState(invocation, `cluster-${cluster.id}`);
   const storedState = parseNotifierState(await readMonitoringRecord(cluster, 'notified'));
   let storedRevision = storedState?.revision ?? 0;
   return {
     async load() {
-      const localCopy = await localState.load();
+      const localCopy = await localStateStore.load();
       return localCopy !== undefined && localCopy.revision >= storedRevision ? localCopy : storedState;
     },
     async save(state) {
-      await localState.save(state);
+      await localStateStore.save(state);
       if (state.revision <= storedRevision) return;
       try {
         await writeMonitoringRecord(cluster, 'notified', state);

@@ -58,8 +58,8 @@ export async function followOrStandBy(invocation: UnitInvocation, host: string):
       throw error;
     }
     report.note(`${host} runs continuous backup`);
-    const stop = new AbortController();
-    const stopSignal = AbortSignal.any([signal, stop.signal]);
+    const stopController = new AbortController();
+    const stopSignal = AbortSignal.any([signal, stopController.signal]);
     const takeoverByOtherHost = pollUntil(
       wrapProbeToTolerateOutages(invocation, async () =>
         hasOtherHostTakenOver(
@@ -74,9 +74,9 @@ export async function followOrStandBy(invocation: UnitInvocation, host: string):
         if (!stopSignal.aborted) report.warn(describeError(error));
         return false;
       })
-      .finally(() => stop.abort());
+      .finally(() => stopController.abort());
     const { exitCode } = await runCommand(['follow'], stopSignal);
-    stop.abort();
+    stopController.abort();
     if (!(await takeoverByOtherHost)) return exitCode === 0 ? 0 : 1;
     report.note('another host has taken over continuous backup');
   }
@@ -84,16 +84,19 @@ export async function followOrStandBy(invocation: UnitInvocation, host: string):
 
 async function waitUntilThisHostTakesOver(invocation: UnitInvocation, host: string): Promise<void> {
   const { report, signal } = invocation;
-  let takeoverMs = 0;
+  let takeoverTimeMs = 0;
   let activeHost: string | undefined;
   const takeOverIfDue = async (cluster: Cluster): Promise<boolean> => {
-    const evidence = await readFollowerClaimAndDueTime(cluster);
-    if (evidence.claim?.host === host) return true;
-    if (evidence.claim?.host !== activeHost)
-      report.note(`standing by for ${evidence.claim?.host ?? 'no host'}`);
-    activeHost = evidence.claim?.host;
-    takeoverMs = Math.min(findTakeoverTime(evidence, Date.now()), Date.now() + RECENT_SEGMENT_WINDOW_MS);
-    if (Date.now() < takeoverMs) return false;
+    const claimAndDueTime = await readFollowerClaimAndDueTime(cluster);
+    if (claimAndDueTime.claim?.host === host) return true;
+    if (claimAndDueTime.claim?.host !== activeHost)
+      report.note(`standing by for ${claimAndDueTime.claim?.host ?? 'no host'}`);
+    activeHost = claimAndDueTime.claim?.host;
+    takeoverTimeMs = Math.min(
+      findTakeoverTime(claimAndDueTime, Date.now()),
+      Date.now() + RECENT_SEGMENT_WINDOW_MS,
+    );
+    if (Date.now() < takeoverTimeMs) return false;
     // Check that etcd is reachable before storing a claim. A claim by a host that cannot reach etcd would only delay
     // the other hosts.
     await readEtcdClusterId(invocation);
@@ -103,7 +106,7 @@ async function waitUntilThisHostTakesOver(invocation: UnitInvocation, host: stri
   await pollUntil(
     wrapProbeToTolerateOutages(
       invocation,
-      async () => Date.now() >= takeoverMs && withClusterInStore(invocation, takeOverIfDue),
+      async () => Date.now() >= takeoverTimeMs && withClusterInStore(invocation, takeOverIfDue),
     ),
     { intervalMs: STANDBY_POLL_MS, signal },
   );
@@ -139,12 +142,12 @@ function wrapProbeToTolerateOutages(
   { report }: UnitInvocation,
   probe: () => Promise<boolean>,
 ): () => Promise<boolean> {
-  let lastCode: string | undefined;
+  let lastErrorCode: string | undefined;
   return () =>
     probe().catch((error: unknown) => {
       if (!isKlosetError(error)) throw error;
-      if (error.code !== lastCode) report.warn(describeError(error));
-      lastCode = error.code;
+      if (error.code !== lastErrorCode) report.warn(describeError(error));
+      lastErrorCode = error.code;
       return false;
     });
 }

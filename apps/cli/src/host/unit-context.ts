@@ -3,7 +3,7 @@ import { type Cluster, clusterByName } from '@etcd-kloset/kloset';
 import { type Invocation } from '../commands/command.ts';
 import { type runUnitOptions } from '../commands/setup.ts';
 import { requireClusterName } from '../store/cluster-name.ts';
-import { etcdConnection } from '../store/etcd-connection.ts';
+import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
 import { withStore } from '../store/with-store.ts';
 
 export type UnitInvocation = Invocation<typeof runUnitOptions>;
@@ -28,7 +28,10 @@ export function withClusterInStore<Result>(
 
 /** @throws EtcdError if this host cannot reach etcd */
 export async function readEtcdClusterId(invocation: UnitInvocation): Promise<string> {
-  const client = await connectEtcd({ ...(await etcdConnection(invocation)), signal: invocation.signal });
+  const client = await connectEtcd({
+    ...(await buildEtcdConnectionSettings(invocation)),
+    signal: invocation.signal,
+  });
   client.close();
   return client.clusterId;
 }

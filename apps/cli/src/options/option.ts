@@ -72,7 +72,7 @@ interface Extra {
   readonly hidden?: boolean;
 }
 
-export function value<T = string>(
+export function valueOption<T = string>(
   placeholder: string,
   description: string,
   parse: (text: string) => T = parseNonEmptyText as (text: string) => T,
@@ -81,16 +81,16 @@ export function value<T = string>(
   return { ...buildCommonFields(description, extra), kind: 'value', placeholder, parse, fallback: undefined };
 }
 
-export function choice<const T extends string>(
+export function choiceOption<const T extends string>(
   placeholder: string,
   description: string,
   choices: readonly T[],
 ): Option<T | undefined> {
-  return value(placeholder, description, parseChoice(choices), { completes: choices });
+  return valueOption(placeholder, description, createChoiceParser(choices), { completes: choices });
 }
 
 /** Returns a parser that accepts only the given words. */
-export function parseChoice<const T extends string>(choices: readonly T[]): (text: string) => T {
+export function createChoiceParser<const T extends string>(choices: readonly T[]): (text: string) => T {
   return (text) => {
     const match = choices.find((each) => each === text);
     if (match === undefined) throw new Error(`is not one of: ${choices.join(', ')}`);
@@ -99,7 +99,7 @@ export function parseChoice<const T extends string>(choices: readonly T[]): (tex
 }
 
 /** An option that may be given several times. */
-export function list<T = string>(
+export function listOption<T = string>(
   placeholder: string,
   description: string,
   parse: (text: string) => T = parseNonEmptyText as (text: string) => T,
@@ -114,7 +114,7 @@ export function flag(description: string, extra: Extra = {}): Option<boolean | u
 }
 
 /** A flag that confirms a risky action. It is never read from the environment. */
-export function confirmation(description: string): Option<boolean | undefined> {
+export function confirmationFlag(description: string): Option<boolean | undefined> {
   return flag(description, { commandLineOnly: true });
 }
 
@@ -141,18 +141,18 @@ export function inGroup<const O extends object>(group: OptionGroup, options: O):
 }
 
 /** Returns the environment variables that set an option, in order of precedence. */
-export function listVariableNames(
+export function listEnvVariableNames(
   key: string,
   { aliases, alsoEnv, commandLineOnly }: Option<unknown>,
 ): string[] {
-  return commandLineOnly ? [] : [...[key, ...aliases].map(toVariableName), ...alsoEnv];
+  return commandLineOnly ? [] : [...[key, ...aliases].map(toEnvVariableName), ...alsoEnv];
 }
 
 export function toFlagName(name: string): string {
   return `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
-export function toVariableName(name: string): string {
+export function toEnvVariableName(name: string): string {
   return `ETCD_KLOSET_${name.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`;
 }
 

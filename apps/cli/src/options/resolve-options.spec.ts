@@ -1,26 +1,26 @@
 import {
-  confirmation,
+  confirmationFlag,
   flag,
   toFlagName,
-  list,
+  listOption,
   required,
-  value,
-  toVariableName,
+  valueOption,
+  toEnvVariableName,
   withDefault,
 } from './option.ts';
 import { resolveOptions, normalizeBooleanFlags } from './resolve-options.ts';
 import { parseWholeNumber } from './value-parsers.ts';
 
 const options = {
-  store: required(value('STORE', 'where the store is')),
+  store: required(valueOption('STORE', 'where the store is')),
   endpoints: withDefault(
-    list('URL', 'where etcd is', undefined, { commas: true, alsoEnv: ['ETCDCTL_ENDPOINTS'] }),
+    listOption('URL', 'where etcd is', undefined, { commas: true, alsoEnv: ['ETCDCTL_ENDPOINTS'] }),
     ['127.0.0.1:2379'],
   ),
-  label: list('K=V', 'labels'),
-  bumpRevision: value('N', 'by how much', parseWholeNumber),
+  label: listOption('K=V', 'labels'),
+  bumpRevision: valueOption('N', 'by how much', parseWholeNumber),
   json: flag('JSON'),
-  yes: confirmation('do it'),
+  yes: confirmationFlag('do it'),
 } as const;
 
 const given = (typed: Readonly<Record<string, unknown>>) => ({
@@ -36,11 +36,11 @@ function settled(
 
 describe('the names of options', () => {
   it("are derived from the option's key", () => {
-    expect([toFlagName('initialAdvertisePeerUrls'), toVariableName('initialAdvertisePeerUrls')]).toEqual([
+    expect([toFlagName('initialAdvertisePeerUrls'), toEnvVariableName('initialAdvertisePeerUrls')]).toEqual([
       '--initial-advertise-peer-urls',
       'ETCD_KLOSET_INITIAL_ADVERTISE_PEER_URLS',
     ]);
-    expect([toFlagName('store'), toVariableName('store')]).toEqual(['--store', 'ETCD_KLOSET_STORE']);
+    expect([toFlagName('store'), toEnvVariableName('store')]).toEqual(['--store', 'ETCD_KLOSET_STORE']);
   });
 });
 

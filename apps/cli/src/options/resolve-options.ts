@@ -6,8 +6,8 @@ import {
   type Option,
   type Options,
   type OptionValues,
-  toVariableName,
-  listVariableNames,
+  toEnvVariableName,
+  listEnvVariableNames,
 } from './option.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -59,7 +59,7 @@ function readFromCommandLine(name: string, option: Option<unknown>, raw: unknown
 }
 
 function readFromEnvironment(name: string, option: Option<unknown>, environment: Environment): SourcedValue {
-  for (const variable of listVariableNames(name, option)) {
+  for (const variable of listEnvVariableNames(name, option)) {
     const text = withoutLineEnding(environment[variable] ?? '');
     if (text === '') continue;
     const parseValue = (each: string): unknown => parseOptionValue(option, each, variable);
@@ -89,7 +89,7 @@ function splitListValue(text: string, { commas }: Option<unknown>): string[] {
 function missingOptionError(name: string, option: Option<unknown>): UsageError {
   return new UsageError(
     `${toFlagName(name)} is missing: ${option.about}`,
-    `Give ${toFlagName(name)} ${option.placeholder ?? ''}, or set ${toVariableName(name)}.`,
+    `Give ${toFlagName(name)} ${option.placeholder ?? ''}, or set ${toEnvVariableName(name)}.`,
   );
 }
 
@@ -110,10 +110,11 @@ export function listBooleanFlags(commands: readonly { readonly options: Options 
  * understands.
  */
 export function normalizeBooleanFlags(words: readonly string[], flags: ReadonlySet<string>): string[] {
-  const end = words.indexOf('--');
+  const endOfOptionsIndex = words.indexOf('--');
   return words.map((word, at) => {
     const match = /^(--[a-z-]+)=(true|false)$/.exec(word);
-    if (match === null || !flags.has(match[1]!) || (end >= 0 && at > end)) return word;
+    if (match === null || !flags.has(match[1]!) || (endOfOptionsIndex >= 0 && at > endOfOptionsIndex))
+      return word;
     return match[2] === 'true' ? match[1]! : `--no-${match[1]!.slice(2)}`;
   });
 }

@@ -1,5 +1,5 @@
 import { ADDRESS_FORMS } from '@etcd-kloset/storage/backends';
-import { flag, list, required, value, withDefault, withFormerName, inGroup } from './option.ts';
+import { flag, listOption, required, valueOption, withDefault, withFormerName, inGroup } from './option.ts';
 import { parseClusterName, parseStoreId, parseTimeout, parseRevisionNumber } from './value-parsers.ts';
 import { parseTargetTime } from '@etcd-kloset/timing';
 
@@ -10,7 +10,7 @@ export const outputOptions = inGroup('Output', {
   quiet: flag('print only results, warnings and errors', { letter: 'q' }),
 });
 
-const store = value('STORE', `location of the store: ${ADDRESS_FORMS}`, undefined, {
+const store = valueOption('STORE', `location of the store: ${ADDRESS_FORMS}`, undefined, {
   completes: 'folder',
 });
 
@@ -18,7 +18,7 @@ export const storeOption = inGroup('Store', {
   store: required(store),
   retryTimeout: withFormerName(
     'storePatience',
-    value('TIME', 'how long to retry temporary storage errors (default: 5m)', parseTimeout),
+    valueOption('TIME', 'how long to retry temporary storage errors (default: 5m)', parseTimeout),
   ),
 });
 
@@ -26,11 +26,11 @@ export const storeOption = inGroup('Store', {
 export const optionalStoreOption = { ...storeOption, ...inGroup('Store', { store }) } as const;
 
 export const clusterOption = inGroup('Store', {
-  cluster: value('NAME', 'name of the cluster in the store', parseClusterName),
+  cluster: valueOption('NAME', 'name of the cluster in the store', parseClusterName),
 });
 
 export const timeOption = {
-  time: value(
+  time: valueOption(
     'TIME',
     'use the state at this time, such as 2026-11-24T14:05:00Z or "10m ago"; "now" is the newest stored write',
     parseTargetTime,
@@ -41,9 +41,14 @@ export const timeOption = {
 } as const;
 
 export const revisionOption = {
-  revision: value('N', 'use the state at this etcd revision (see `restore-points`)', parseRevisionNumber, {
-    commandLineOnly: true,
-  }),
+  revision: valueOption(
+    'N',
+    'use the state at this etcd revision (see `restore-points`)',
+    parseRevisionNumber,
+    {
+      commandLineOnly: true,
+    },
+  ),
   ...timeOption,
 } as const;
 
@@ -54,22 +59,25 @@ export const prefixOption = {
   }),
 } as const;
 
-const keyFile = list(
+const keyFile = listOption(
   'FILE',
   'an owner key (age identity), writer key or maintenance key; the type is detected',
   undefined,
   { completes: 'file' },
 );
-const keyCommand = value('COMMAND', 'a shell command that prints the key, such as that of a secret manager');
-const identityFile = list('FILE', 'the owner key: a file of age identities', undefined, {
+const keyCommand = valueOption(
+  'COMMAND',
+  'a shell command that prints the key, such as that of a secret manager',
+);
+const identityFile = listOption('FILE', 'the owner key: a file of age identities', undefined, {
   completes: 'file',
   hidden: true,
 });
-const passphraseFile = list('FILE', 'a file whose first line is an owner passphrase', undefined, {
+const passphraseFile = listOption('FILE', 'a file whose first line is an owner passphrase', undefined, {
   completes: 'file',
 });
 
-const storeId = value(
+const storeId = valueOption(
   'ID',
   'fail unless the store has this id, as printed by `init` (default: the id last seen at this location)',
   parseStoreId,
@@ -83,19 +91,24 @@ export const ownerKeyOptions = {
 
 /** For commands that accept several types of key. */
 export const keyOptions = {
-  writerKeyFile: value('FILE', 'a key that can back up and list (see `keys writer`)', undefined, {
+  writerKeyFile: valueOption('FILE', 'a key that can back up and list (see `keys writer`)', undefined, {
     completes: 'file',
     hidden: true,
   }),
-  keeperKeyFile: value('FILE', 'a key that can list, forget and prune (see `keys maintenance`)', undefined, {
-    completes: 'file',
-    hidden: true,
-  }),
+  keeperKeyFile: valueOption(
+    'FILE',
+    'a key that can list, forget and prune (see `keys maintenance`)',
+    undefined,
+    {
+      completes: 'file',
+      hidden: true,
+    },
+  ),
   ...ownerKeyOptions,
 } as const;
 
 export const cacheOptions = inGroup('Cache and temporary file', {
-  cacheDir: value(
+  cacheDir: valueOption(
     'DIR',
     'cache folder for the encrypted records and tables of remote stores (default: etcd-kloset in $XDG_CACHE_HOME or ~/.cache)',
     undefined,
@@ -105,7 +118,7 @@ export const cacheOptions = inGroup('Cache and temporary file', {
 });
 
 export const spoolOption = inGroup('Cache and temporary file', {
-  spoolDir: value(
+  spoolDir: valueOption(
     'DIR',
     'folder for private temporary files as large as the database (default: memory if enough is free, otherwise $TMPDIR or /tmp)',
     undefined,
@@ -118,40 +131,53 @@ export const spoolOption = inGroup('Cache and temporary file', {
 /** These options have the same names as in etcdctl. */
 export const etcdOptions = inGroup('etcd connection', {
   endpoints: withDefault(
-    list('HOST:PORT', 'client URLs of the members, separated by commas', undefined, {
+    listOption('HOST:PORT', 'client URLs of the members, separated by commas', undefined, {
       commas: true,
       // The last two variables in this list come from etcdctl v2.
       alsoEnv: ['ETCDCTL_ENDPOINTS', 'ETCDCTL_ENDPOINT', 'ETCDCTL_PEERS'],
     }),
     ['127.0.0.1:2379'],
   ),
-  cacert: value('FILE', 'CA certificate to verify the members with', undefined, {
+  cacert: valueOption('FILE', 'CA certificate to verify the members with', undefined, {
     completes: 'file',
     alsoEnv: ['ETCDCTL_CACERT'],
   }),
-  cert: value('FILE', 'client certificate', undefined, { completes: 'file', alsoEnv: ['ETCDCTL_CERT'] }),
-  key: value('FILE', 'private key of the client certificate', undefined, {
+  cert: valueOption('FILE', 'client certificate', undefined, {
+    completes: 'file',
+    alsoEnv: ['ETCDCTL_CERT'],
+  }),
+  key: valueOption('FILE', 'private key of the client certificate', undefined, {
     completes: 'file',
     alsoEnv: ['ETCDCTL_KEY'],
   }),
-  tlsServerName: value('NAME', "name to expect in the members' certificates, if it is not their host name"),
+  tlsServerName: valueOption(
+    'NAME',
+    "name to expect in the members' certificates, if it is not their host name",
+  ),
   insecureSkipTlsVerify: flag("do not verify the members' certificates (for tests only)", {
     alsoEnv: ['ETCDCTL_INSECURE_SKIP_TLS_VERIFY'],
   }),
   insecureTransport: flag('set to false to use TLS for endpoints without a scheme', {
     alsoEnv: ['ETCDCTL_INSECURE_TRANSPORT'],
   }),
-  user: value('NAME[:PASSWORD]', 'user name, for a cluster with authentication', undefined, {
+  user: valueOption('NAME[:PASSWORD]', 'user name, for a cluster with authentication', undefined, {
     alsoEnv: ['ETCDCTL_USER'],
   }),
-  password: value('PASSWORD', "the user's password (visible to other users in the process list)", undefined, {
-    alsoEnv: ['ETCDCTL_PASSWORD'],
+  password: valueOption(
+    'PASSWORD',
+    "the user's password (visible to other users in the process list)",
+    undefined,
+    {
+      alsoEnv: ['ETCDCTL_PASSWORD'],
+    },
+  ),
+  passwordFile: valueOption('FILE', 'a file whose first line is the password', undefined, {
+    completes: 'file',
   }),
-  passwordFile: value('FILE', 'a file whose first line is the password', undefined, { completes: 'file' }),
-  dialTimeout: value('TIME', 'timeout for connecting (default: 5s)', parseTimeout, {
+  dialTimeout: valueOption('TIME', 'timeout for connecting (default: 5s)', parseTimeout, {
     alsoEnv: ['ETCDCTL_DIAL_TIMEOUT'],
   }),
-  commandTimeout: value(
+  commandTimeout: valueOption(
     'TIME',
     'timeout for each request except the snapshot download (default: 10s)',
     parseTimeout,
@@ -159,8 +185,8 @@ export const etcdOptions = inGroup('etcd connection', {
       alsoEnv: ['ETCDCTL_COMMAND_TIMEOUT'],
     },
   ),
-  hashTimeout: value('TIME', 'timeout for a member to hash its data (default: 2m)', parseTimeout),
-  stallTimeout: value(
+  hashTimeout: valueOption('TIME', 'timeout for a member to hash its data (default: 2m)', parseTimeout),
+  stallTimeout: valueOption(
     'TIME',
     'give up on a member whose snapshot download stalls for this long',
     parseTimeout,

@@ -1,4 +1,4 @@
-import { choice, flag, value, withFormerName, inGroup } from './option.ts';
+import { choiceOption, flag, valueOption, withFormerName, inGroup } from './option.ts';
 import { parseWholeNumber } from './value-parsers.ts';
 
 /** For commands that read chunks, which may be in cold storage. */
@@ -7,18 +7,18 @@ export const thawOptions = inGroup('Cold storage', {
     'plan',
     flag('only show what must be retrieved from cold storage, with time and cost'),
   ),
-  thaw: choice('TIER', 'retrieve the needed chunks with this tier: expedited, standard or bulk', [
+  thaw: choiceOption('TIER', 'retrieve the needed chunks with this tier: expedited, standard or bulk', [
     'expedited',
     'standard',
     'bulk',
   ]),
-  thawDays: value(
+  thawDays: valueOption(
     'N',
     'with --thaw: how many days the retrieved copies stay readable (default: 7)',
     parseDays,
   ),
   thawWait: flag('with --thaw: wait for the retrieval and then continue (default: exit with 4)'),
-  thawPrices: value(
+  thawPrices: valueOption(
     'FILE',
     'a JSON file with retrieval prices (default: AWS list prices, for stores on AWS)',
     undefined,

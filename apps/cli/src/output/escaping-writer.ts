@@ -1,5 +1,5 @@
 import { styleText } from 'node:util';
-import { printable } from '@etcd-kloset/errors';
+import { escapeForTerminal } from '@etcd-kloset/errors';
 
 export type LineStyler = (line: string) => 'red' | 'green' | 'cyan' | 'bold' | undefined;
 
@@ -16,7 +16,7 @@ interface SafeWriter {
 export function createEscapingWriter(stream: NodeJS.WritableStream): SafeWriter {
   return {
     write(text, styleOf) {
-      const printableText = printable(text);
+      const printableText = escapeForTerminal(text);
       stream.write(styleOf === undefined ? printableText : applyStyles(printableText, styleOf, stream));
     },
   };

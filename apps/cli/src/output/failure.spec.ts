@@ -1,7 +1,7 @@
 import { KlosetError } from '@etcd-kloset/errors';
 import { Interrupted } from '../interrupted-error.ts';
 import { UsageError } from '../usage-error.ts';
-import { describeFailure, errorDocument, exitCodeForError } from './failure.ts';
+import { describeFailure, toErrorDocument, exitCodeForError } from './failure.ts';
 
 const failure = new KlosetError('object.rotten', 'chunk x is damaged.', {
   advice: 'Put back a sound copy.',
@@ -47,15 +47,15 @@ describe('describeFailure', () => {
   });
 });
 
-describe('errorDocument', () => {
+describe('toErrorDocument', () => {
   it('has the same three fields for every error', () => {
-    expect(errorDocument(failure)).toEqual({
+    expect(toErrorDocument(failure)).toEqual({
       code: 'object.rotten',
       message: 'chunk x is damaged: EIO: read',
       advice: 'Put back a sound copy.',
     });
-    expect(errorDocument(new UsageError('no'))).toEqual({ code: 'usage', message: 'no', advice: null });
-    expect(errorDocument(new TypeError('no'))).toEqual({ code: 'internal', message: 'no', advice: null });
-    expect(errorDocument(new Interrupted('SIGTERM'))).toMatchObject({ code: 'interrupted', advice: null });
+    expect(toErrorDocument(new UsageError('no'))).toEqual({ code: 'usage', message: 'no', advice: null });
+    expect(toErrorDocument(new TypeError('no'))).toEqual({ code: 'internal', message: 'no', advice: null });
+    expect(toErrorDocument(new Interrupted('SIGTERM'))).toMatchObject({ code: 'interrupted', advice: null });
   });
 });

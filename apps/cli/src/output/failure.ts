@@ -25,7 +25,7 @@ export function exitCodeForError(error: unknown): number {
 export function describeFailure(error: unknown): string {
   if (error instanceof Interrupted) return `${PROGRAM}: ${error.message}`;
   if (isKlosetError(error) || isSystemError(error)) {
-    const { message, advice } = errorDocument(error);
+    const { message, advice } = toErrorDocument(error);
     return `${PROGRAM}: ${indentContinuationLines(message)}${advice === null ? '' : `\n${advice}`}`;
   }
   const stack = error instanceof Error ? (error.stack ?? error.message) : String(error);
@@ -41,12 +41,12 @@ export function formatFailure(error: unknown, json: boolean, commandAdvice?: str
   const appendCommandAdvice = (text: string | null): string | null =>
     commandAdvice === undefined ? text : text === null ? commandAdvice : `${text}\n${commandAdvice}`;
   if (!json) return `${appendCommandAdvice(describeFailure(error))!}\n`;
-  const document = errorDocument(error);
+  const document = toErrorDocument(error);
   return `${JSON.stringify({ error: { ...document, advice: appendCommandAdvice(document.advice) } })}\n`;
 }
 
 /** Returns an error for `--json`. Every error has the same three fields. */
-export function errorDocument(error: unknown): {
+export function toErrorDocument(error: unknown): {
   readonly code: string;
   readonly message: string;
   readonly advice: string | null;

@@ -5,7 +5,7 @@ import {
   formatHash,
   formatRatio,
   formatTime,
-  plural,
+  formatCountWithNoun,
 } from './format.ts';
 
 describe('formatBytes', () => {
@@ -35,11 +35,11 @@ describe('formatting a count', () => {
   });
 
   it('makes the noun agree with the count', () => {
-    expect([plural(1, 'problem'), plural(2, 'problem'), plural(0, 'entry', 'entries')]).toEqual([
-      '1 problem',
-      '2 problems',
-      '0 entries',
-    ]);
+    expect([
+      formatCountWithNoun(1, 'problem'),
+      formatCountWithNoun(2, 'problem'),
+      formatCountWithNoun(0, 'entry', 'entries'),
+    ]).toEqual(['1 problem', '2 problems', '0 entries']);
   });
 });
 

@@ -1,9 +1,9 @@
-export { formatBytes, formatCount, formatTime, plural } from '@etcd-kloset/errors';
+export { formatBytes, formatCount, formatTime, formatCountWithNoun } from '@etcd-kloset/errors';
 export { formatDuration } from '@etcd-kloset/timing';
 
-/** Formats `b / a` with one decimal, such as `10.8`. */
-export function formatRatio(a: number, b: number): string {
-  return a === 0 ? '-' : (b / a).toFixed(1);
+/** Formats `numerator / denominator` with one decimal, such as `10.8`. */
+export function formatRatio(denominator: number, numerator: number): string {
+  return denominator === 0 ? '-' : (numerator / denominator).toFixed(1);
 }
 
 /** Formats a CRC in hex like `etcdutl snapshot status`, but with leading zeros. */

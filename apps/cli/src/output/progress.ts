@@ -1,6 +1,6 @@
 import type { Progress } from '@etcd-kloset/snapshot-io';
 import type { SingleBar } from 'cli-progress';
-import { formatBytes, formatCount, plural } from './format.ts';
+import { formatBytes, formatCount, formatCountWithNoun } from './format.ts';
 
 /** Shows the progress of a long operation. Its methods never throw and never block. */
 export interface ProgressDisplay {
@@ -24,7 +24,7 @@ export function createLineDisplay(
   now: () => number = () => performance.now(),
 ): ProgressDisplay {
   let stage: Progress['stage'] | undefined;
-  let shownAt = 0;
+  let lastShownAtMs = 0;
   let rate = new TransferRate();
   let hasStagePrintedLine = false;
   let pendingLine: string | undefined;
@@ -40,12 +40,12 @@ export function createLineDisplay(
         endStage();
         stage = progress.stage;
         rate = new TransferRate();
-        shownAt = nowMs;
+        lastShownAtMs = nowMs;
       }
       const { text } = describeProgress(progress, rate.addSample(nowMs, progress.bytes));
       pendingLine = text;
-      if (nowMs - shownAt < LINE_INTERVAL_MS) return;
-      shownAt = nowMs;
+      if (nowMs - lastShownAtMs < LINE_INTERVAL_MS) return;
+      lastShownAtMs = nowMs;
       write(text);
       hasStagePrintedLine = true;
       pendingLine = undefined;
@@ -61,10 +61,10 @@ const REFRESH_MS = 100;
 export async function createBarDisplay(
   terminal: NodeJS.WritableStream & { readonly columns?: number },
 ): Promise<ProgressDisplay> {
-  const { default: progress } = await import('cli-progress');
+  const { default: cliProgress } = await import('cli-progress');
   let bar: SingleBar | undefined;
   let stage: Progress['stage'] | undefined;
-  let shownAt = 0;
+  let lastShownAtMs = 0;
   let rate = new TransferRate();
   const clear = (): void => {
     bar?.stop();
@@ -73,23 +73,23 @@ export async function createBarDisplay(
   return {
     clear,
     end: clear,
-    show(now) {
+    show(currentProgress) {
       const nowMs = performance.now();
-      const isNewStage = now.stage !== stage;
+      const isNewStage = currentProgress.stage !== stage;
       if (isNewStage) {
         clear();
-        stage = now.stage;
+        stage = currentProgress.stage;
         rate = new TransferRate();
       }
-      const bytesPerSecond = rate.addSample(nowMs, now.bytes);
-      if (!isNewStage && nowMs - shownAt < REFRESH_MS) return;
-      shownAt = nowMs;
-      const progressText = describeProgress(now, bytesPerSecond);
+      const bytesPerSecond = rate.addSample(nowMs, currentProgress.bytes);
+      if (!isNewStage && nowMs - lastShownAtMs < REFRESH_MS) return;
+      lastShownAtMs = nowMs;
+      const progressText = describeProgress(currentProgress, bytesPerSecond);
       const { done, total } = progressText;
-      const denominator = total === undefined || total === 0 ? 1 : total;
-      const value = total === undefined ? 0 : total === 0 ? 1 : Math.min(done, denominator);
+      const barTotal = total === undefined || total === 0 ? 1 : total;
+      const barValue = total === undefined ? 0 : total === 0 ? 1 : Math.min(done, barTotal);
       if (bar === undefined) {
-        bar = new progress.SingleBar({
+        bar = new cliProgress.SingleBar({
           stream: terminal,
           // The width is read on every redraw, because the terminal may be resized.
           format: (_options, _params, payload: { shown: ProgressText }) =>
@@ -100,10 +100,10 @@ export async function createBarDisplay(
           fps: 10,
           gracefulExit: false,
         });
-        bar.start(denominator, value, { shown: progressText });
+        bar.start(barTotal, barValue, { shown: progressText });
       } else {
-        bar.setTotal(denominator);
-        bar.update(value, { shown: progressText });
+        bar.setTotal(barTotal);
+        bar.update(barValue, { shown: progressText });
       }
     },
   };
@@ -121,23 +121,23 @@ interface ProgressText {
 
 /** @param bytesPerSecond the recent rate in bytes per second; undefined at the start of a stage */
 export function describeProgress(progress: Progress, bytesPerSecond: number | undefined): ProgressText {
-  const rate = bytesPerSecond === undefined ? '' : `, ${formatBytes(Math.round(bytesPerSecond))}/s`;
+  const rateSuffix = bytesPerSecond === undefined ? '' : `, ${formatBytes(Math.round(bytesPerSecond))}/s`;
   switch (progress.stage) {
     case 'stream': {
       const { bytes, expected: expectedBytes } = progress;
       return formatByteProgress(
         `reading ${formatBytesOfTotal(bytes, expectedBytes)}`,
-        rate,
+        rateSuffix,
         bytes,
         expectedBytes,
       );
     }
     case 'store': {
       const { newRows, knownRows, rowsToStore, rows, bytes } = progress;
-      const rowCounts = `${plural(newRows, 'row')} new, ${formatCount(knownRows)} unchanged`;
+      const rowCounts = `${formatCountWithNoun(newRows, 'row')} new, ${formatCount(knownRows)} unchanged`;
       const storedText = `stored ${formatCount(rows)} of ${formatCount(rowsToStore)}`;
       return {
-        text: `${rowCounts}: ${storedText}, ${formatBytes(bytes)}${rate}`,
+        text: `${rowCounts}: ${storedText}, ${formatBytes(bytes)}${rateSuffix}`,
         short: `${storedText} rows, ${formatBytes(bytes)}`,
         done: rows,
         total: rowsToStore,
@@ -147,25 +147,25 @@ export function describeProgress(progress: Progress, bytesPerSecond: number | un
       const { bytes, expected: expectedBytes } = progress;
       return formatByteProgress(
         `writing ${formatBytesOfTotal(bytes, expectedBytes)}`,
-        rate,
+        rateSuffix,
         bytes,
         expectedBytes,
       );
     }
     case 'thaw': {
-      const { objects, of, bytes, expected: expectedBytes } = progress;
-      const retrievalText = `retrieved ${formatCount(objects)} of ${plural(of, 'object')}, ${formatBytesOfTotal(bytes, expectedBytes)}`;
+      const { objects, of: totalObjects, bytes, expected: expectedBytes } = progress;
+      const retrievalText = `retrieved ${formatCount(objects)} of ${formatCountWithNoun(totalObjects, 'object')}, ${formatBytesOfTotal(bytes, expectedBytes)}`;
       return formatByteProgress(retrievalText, '', bytes, expectedBytes);
     }
     case 'copy': {
       const { objects, bytes, expected: expectedBytes } = progress;
-      const copiedText = `copied ${plural(objects, 'object')}, ${formatBytesOfTotal(bytes, expectedBytes)}`;
-      return formatByteProgress(copiedText, rate, bytes, expectedBytes);
+      const copiedText = `copied ${formatCountWithNoun(objects, 'object')}, ${formatBytesOfTotal(bytes, expectedBytes)}`;
+      return formatByteProgress(copiedText, rateSuffix, bytes, expectedBytes);
     }
     case 'check': {
       const { objects, bytes, expected: expectedBytes } = progress;
-      const readingText = `reading ${plural(objects, 'object')}, ${formatBytesOfTotal(bytes, expectedBytes)}`;
-      return formatByteProgress(readingText, rate, bytes, expectedBytes);
+      const readingText = `reading ${formatCountWithNoun(objects, 'object')}, ${formatBytesOfTotal(bytes, expectedBytes)}`;
+      return formatByteProgress(readingText, rateSuffix, bytes, expectedBytes);
     }
   }
 }

@@ -7,7 +7,7 @@ async function written(options: { json?: boolean; quiet?: boolean }, use: (repor
   const stderr = new PassThrough();
   const report = await createReporter({ stdout, stderr, json: false, quiet: false, ...options });
   use(report);
-  report.end();
+  report.endProgress();
   const readText = (stream: PassThrough): string => (stream.read() as Buffer | null)?.toString() ?? '';
   return { stdout: readText(stdout), stderr: readText(stderr) };
 }

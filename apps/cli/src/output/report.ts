@@ -33,7 +33,7 @@ export interface Report {
    * Streams a result that may not fit in memory: a JSON array with `--json`, otherwise one line per item.
    * @param head a header line, printed only if there are items
    */
-  readonly list: <T>(
+  readonly printList: <T>(
     blocks: AsyncIterable<readonly T[]>,
     item: {
       readonly document: (item: T) => unknown;
@@ -46,13 +46,16 @@ export interface Report {
    * lines.
    * @param styleOf chooses the colour of each line on a terminal
    */
-  readonly pieces: (pieces: Iterable<string> | AsyncIterable<string>, styleOf?: LineStyler) => Promise<void>;
+  readonly printFormattedPieces: (
+    pieces: Iterable<string> | AsyncIterable<string>,
+    styleOf?: LineStyler,
+  ) => Promise<void>;
   /** Prints user data: byte for byte to a file or pipe, and with control characters escaped to a terminal. */
-  readonly data: (bytes: Uint8Array) => Promise<void>;
+  readonly printUserData: (bytes: Uint8Array) => Promise<void>;
   /** Sets the last lines that are printed if the command fails or is interrupted from now on. */
   readonly adviseOnFailure: (advise: () => string) => void;
   /** Removes the progress bar. */
-  readonly end: () => void;
+  readonly endProgress: () => void;
 }
 
 interface ReportOptions {
@@ -74,13 +77,13 @@ export async function createReporter({
   const writeLine = (text: string): void => {
     stderrWriter.write(`${text}\n`);
   };
-  const display = quiet ? undefined : await createProgressDisplay(stderr, writeLine);
+  const progressDisplay = quiet ? undefined : await createProgressDisplay(stderr, writeLine);
   const printMessage = (text: string): void => {
-    display?.clear();
+    progressDisplay?.clear();
     writeLine(text);
   };
   const printResult = (document: unknown, text: string): void => {
-    display?.end();
+    progressDisplay?.end();
     if (json) stdoutWriter.write(`${JSON.stringify(document)}\n`);
     else if (text !== '') stdoutWriter.write(`${text}\n`);
   };
@@ -93,17 +96,19 @@ export async function createReporter({
     warn: (sentence) => printMessage(`warning: ${indentContinuationLines(sentence)}`),
     explain: printMessage,
     warnLoudly: (sentences) => {
-      const bar = '*'.repeat(78);
-      printMessage([bar, ...sentences.map((sentence) => `*** ${sentence}`), bar].join('\n'));
+      const asteriskLine = '*'.repeat(78);
+      printMessage(
+        [asteriskLine, ...sentences.map((sentence) => `*** ${sentence}`), asteriskLine].join('\n'),
+      );
     },
-    progress: (progress) => display?.show(progress),
+    progress: (progress) => progressDisplay?.show(progress),
     answer: (document, text, brief = text) => printResult(document, json ? '' : quiet ? brief() : text()),
     done: (document, text) => printResult(document, json || quiet ? '' : text()),
-    async list(blocks, { document, text, head }) {
+    async printList(blocks, { document, text, head }) {
       let count = 0;
       for await (const block of blocks) {
         if (block.length === 0) continue;
-        display?.end();
+        progressDisplay?.end();
         if (json) {
           const documents = block.map((item) => JSON.stringify(document(item))).join(',\n');
           stdoutWriter.write(`${count === 0 ? '[' : ',\n'}${documents}`);
@@ -117,21 +122,21 @@ export async function createReporter({
       if (json) stdoutWriter.write(count === 0 ? '[]\n' : ']\n');
       return count;
     },
-    async pieces(pieces, styleOf) {
-      display?.end();
+    async printFormattedPieces(pieces, styleOf) {
+      progressDisplay?.end();
       for await (const piece of pieces) {
         stdoutWriter.write(piece, json ? undefined : styleOf);
         if (!(await waitForDrainAndCheckOpen(stdout))) return;
       }
     },
-    async data(bytes) {
-      display?.end();
+    async printUserData(bytes) {
+      progressDisplay?.end();
       if (stdout.isTTY === true) stdoutWriter.write(`${Buffer.from(bytes).toString()}\n`);
       else stdout.write(bytes);
       await waitForDrainAndCheckOpen(stdout);
     },
     adviseOnFailure,
-    end: () => display?.end(),
+    endProgress: () => progressDisplay?.end(),
   };
 }
 

@@ -1,1 +1,1 @@
-export { shellCommand } from '@etcd-kloset/errors';
+export { formatShellCommand } from '@etcd-kloset/errors';

@@ -1,5 +1,12 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { formatBytes, formatCount, formatDuration, formatHash, formatTime, plural } from './format.ts';
+import {
+  formatBytes,
+  formatCount,
+  formatDuration,
+  formatHash,
+  formatTime,
+  formatCountWithNoun,
+} from './format.ts';
 import { formatFields } from './table.ts';
 
 export function formatSnapshotTitle({ id, cluster }: SnapshotSummary): string {
@@ -28,7 +35,7 @@ export function formatBackupOrImportResult(summary: SnapshotSummary, timeSourceT
       ['stream', formatBytes(bytes.stream)],
       [
         'added',
-        `${formatBytes(bytes.added)}, ${plural(chunks.new, 'new chunk')} of ${formatCount(chunks.total)}`,
+        `${formatBytes(bytes.added)}, ${formatCountWithNoun(chunks.new, 'new chunk')} of ${formatCount(chunks.total)}`,
       ],
       ...listHashFields(summary),
       ['took', formatDuration(durationMs)],
@@ -82,7 +89,7 @@ export function listHashFields({
       // Behind a grpc-proxy the number of voters is unknown.
       hashKV.length === 0 || etcd.members.length === 0
         ? undefined
-        : `${matchCount} of ${plural(voterCount, 'voter')} ${matchCount === 1 ? 'has' : 'have'} the same HashKV${unansweredVoterCount === 0 ? '' : `; ${unansweredVoterCount} did not answer`}`,
+        : `${matchCount} of ${formatCountWithNoun(voterCount, 'voter')} ${matchCount === 1 ? 'has' : 'have'} the same HashKV${unansweredVoterCount === 0 ? '' : `; ${unansweredVoterCount} did not answer`}`,
     ],
   ];
 }

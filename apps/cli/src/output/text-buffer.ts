@@ -9,11 +9,11 @@ const MAX_CHARACTERS_IN_MEMORY = 4 * 1024 * 1024;
 export class TextBuffer {
   readonly #folder: string;
   #text: string[] = [];
-  #characters = 0;
-  #file: number | undefined;
+  #bufferedCharacterCount = 0;
+  #spillFileDescriptor: number | undefined;
   /** The size in bytes of each piece in the file. */
-  readonly #pieces: number[] = [];
-  #size = 0;
+  readonly #spilledPieceSizes: number[] = [];
+  #spilledBytes = 0;
 
   constructor(folder: string = tmpdir()) {
     this.#folder = folder;
@@ -21,22 +21,22 @@ export class TextBuffer {
 
   add(text: string): void {
     this.#text.push(text);
-    this.#characters += text.length;
-    if (this.#characters < MAX_CHARACTERS_IN_MEMORY) return;
-    this.#file ??= openAnonymousTempFile(this.#folder);
+    this.#bufferedCharacterCount += text.length;
+    if (this.#bufferedCharacterCount < MAX_CHARACTERS_IN_MEMORY) return;
+    this.#spillFileDescriptor ??= openAnonymousTempFile(this.#folder);
     const piece = Buffer.from(this.#text.join(''));
-    writeFully(this.#file, piece, this.#size);
-    this.#pieces.push(piece.length);
-    this.#size += piece.length;
+    writeFully(this.#spillFileDescriptor, piece, this.#spilledBytes);
+    this.#spilledPieceSizes.push(piece.length);
+    this.#spilledBytes += piece.length;
     this.#text = [];
-    this.#characters = 0;
+    this.#bufferedCharacterCount = 0;
   }
 
   *readPieces(): Generator<string> {
     let offset = 0;
-    for (const size of this.#pieces) {
+    for (const size of this.#spilledPieceSizes) {
       const piece = Buffer.allocUnsafe(size);
-      readFully(this.#file!, piece, offset);
+      readFully(this.#spillFileDescriptor!, piece, offset);
       offset += size;
       yield piece.toString();
     }
@@ -44,7 +44,7 @@ export class TextBuffer {
   }
 
   close(): void {
-    if (this.#file !== undefined) closeSync(this.#file);
-    this.#file = undefined;
+    if (this.#spillFileDescriptor !== undefined) closeSync(this.#spillFileDescriptor);
+    this.#spillFileDescriptor = undefined;
   }
 }

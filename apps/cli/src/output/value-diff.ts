@@ -63,7 +63,7 @@ export function diffValueLines(
   });
 }
 
-export const diffLineStyle: LineStyler = (line) => {
+export const chooseDiffLineStyle: LineStyler = (line) => {
   if (line.startsWith('+')) return 'green';
   if (line.startsWith('-')) return 'red';
   return line.startsWith('@@') ? 'cyan' : undefined;
@@ -183,8 +183,8 @@ function findFirstDifference(a: string, b: string): number {
 function truncateLineAroundOffset(line: string, changeOffset: number): string {
   if (line.length <= MAX_LINE_LENGTH) return line;
   const startOffset = Math.max(0, changeOffset - CHARACTERS_BEFORE_CHANGE);
-  const part = line.slice(startOffset, startOffset + MAX_LINE_LENGTH).toWellFormed();
-  return `${startOffset > 0 ? '…' : ''}${part}… (${line.length} characters)`;
+  const excerpt = line.slice(startOffset, startOffset + MAX_LINE_LENGTH).toWellFormed();
+  return `${startOffset > 0 ? '…' : ''}${excerpt}… (${line.length} characters)`;
 }
 
 /** Returns a value for `--json`: the decoded object for a Kubernetes value, and the exact bytes otherwise. */

@@ -8,7 +8,7 @@ import {
   formatOptionGroupHeading,
   sortByGroup,
 } from '../help.ts';
-import { toFlagName, type Option, OPTION_GROUPS, toVariableName } from '../options/option.ts';
+import { toFlagName, type Option, OPTION_GROUPS, toEnvVariableName } from '../options/option.ts';
 import { PROGRAM } from '../version.ts';
 import { isThawOutput, type JsonOutput } from './json-outputs.ts';
 import { formatShape } from './json-shape.ts';
@@ -158,7 +158,7 @@ function formatOptionTable(options: readonly NamedOption[]): string {
       return [
         letter === undefined ? flag : `${formatInlineCode(`-${letter}`)}, ${flag}`,
         escapeMarkdown(describeOption({ ...option, alsoEnv: [] })),
-        commandLineOnly ? '' : [toVariableName(key), ...alsoEnv].map(formatInlineCode).join(', '),
+        commandLineOnly ? '' : [toEnvVariableName(key), ...alsoEnv].map(formatInlineCode).join(', '),
       ];
     }),
   );

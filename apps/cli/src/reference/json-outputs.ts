@@ -20,12 +20,12 @@ export interface JsonOutput {
 
 /** Maps each command name to the documents that the command can print. */
 export function findJsonOutputs(root: string): ReadonlyMap<string, readonly JsonOutput[]> {
-  const source = path.join(root, 'apps/cli/src');
-  const program = createTypeScriptProgram(root, path.join(source, 'commands/all-commands.ts'));
+  const sourceFolder = path.join(root, 'apps/cli/src');
+  const program = createTypeScriptProgram(root, path.join(sourceFolder, 'commands/all-commands.ts'));
   const checker = program.getTypeChecker();
   const outputs = new Map<string, JsonOutput[]>();
   for (const file of program.getSourceFiles()) {
-    if (path.dirname(file.fileName) !== path.join(source, 'commands')) continue;
+    if (path.dirname(file.fileName) !== path.join(sourceFolder, 'commands')) continue;
     for (const definition of listDescendants(file).filter(ts.isObjectLiteralExpression)) {
       const [name, load] = [
         findPropertyInitializer(definition, 'name'),
@@ -35,7 +35,7 @@ export function findJsonOutputs(root: string): ReadonlyMap<string, readonly Json
       outputs.set(
         name.text,
         collectJsonOutputs(
-          findReachableNodes(load, checker, [source, path.join(root, 'libs/recover/src')]),
+          findReachableNodes(load, checker, [sourceFolder, path.join(root, 'libs/recover/src')]),
           checker,
         ),
       );
@@ -167,11 +167,11 @@ function collectJsonOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker):
   // Shorter JSON paths come first, so that the shape of a document is added before those of its nested parts.
   for (const [jsonPath, node] of taggedNodes.sort(([a], [b]) => a.length - b.length))
     addTypeToShape(getOrCreateShapeAtPath(streamedShape, jsonPath), node, getReturnType(node));
-  for (const [marker, extraFields] of [
+  for (const [identifyingField, extraFields] of [
     ['thaw', thawFields],
     ['plan', planFields],
   ] as const) {
-    const fields = outputs.find(({ shape }) => shape.fields?.has(marker))?.shape.fields;
+    const fields = outputs.find(({ shape }) => shape.fields?.has(identifyingField))?.shape.fields;
     for (const [name, field] of extraFields.fields ?? []) fields?.set(name, field);
   }
   if ((streamedShape.fields ?? streamedShape.items) !== undefined)
@@ -188,11 +188,11 @@ function getLeadingComments(node: ts.Node): string {
 }
 
 /** Returns the part of a document that a `@json` tag describes: `.` for the document, `[]` or `.field[]` for array items. */
-function getOrCreateShapeAtPath(document: JsonShape, at: string): JsonShape {
-  if (at === '.') return document;
-  if (at === '[]') return (document.items ??= createEmptyShape());
+function getOrCreateShapeAtPath(document: JsonShape, jsonPath: string): JsonShape {
+  if (jsonPath === '.') return document;
+  if (jsonPath === '[]') return (document.items ??= createEmptyShape());
   const items = createEmptyShape();
-  (document.fields ??= new Map()).set(at.slice(1, -2), {
+  (document.fields ??= new Map()).set(jsonPath.slice(1, -2), {
     shape: { ...createEmptyShape(), items },
     isOptional: true,
   });

@@ -59,9 +59,9 @@ function mergeObjectIntoShape(shape: JsonShape, type: ts.Type, checker: ts.TypeC
   const fields = (shape.fields ??= new Map<string, JsonField>());
   const requiredFieldNames = new Set<string>();
   for (const property of checker.getPropertiesOfType(type)) {
-    const value = checker.getTypeOfSymbol(property);
+    const propertyType = checker.getTypeOfSymbol(property);
     // JSON.stringify omits undefined values.
-    const members = value.isUnion() ? value.types : [value];
+    const members = propertyType.isUnion() ? propertyType.types : [propertyType];
     const undefinedCount = members.filter(
       ({ flags }) => flags & (ts.TypeFlags.Undefined | ts.TypeFlags.Never),
     ).length;
@@ -72,20 +72,20 @@ function mergeObjectIntoShape(shape: JsonShape, type: ts.Type, checker: ts.TypeC
     };
     fields.set(property.name, field);
     if (undefinedCount === 0) requiredFieldNames.add(property.name);
-    mergeTypeIntoShape(field.shape, value, checker);
+    mergeTypeIntoShape(field.shape, propertyType, checker);
   }
   for (const [name, field] of fields) field.isOptional ||= !requiredFieldNames.has(name);
 }
 
 /** Lists the path of every field, such as `.rows.total` or `.clusters[].cluster`. */
-export function listFieldPaths({ fields, items, values }: JsonShape, at = ''): string[] {
+export function listFieldPaths({ fields, items, values }: JsonShape, pathPrefix = ''): string[] {
   return [
     ...[...(fields ?? [])].flatMap(([name, { shape }]) => [
-      `${at}.${name}`,
-      ...listFieldPaths(shape, `${at}.${name}`),
+      `${pathPrefix}.${name}`,
+      ...listFieldPaths(shape, `${pathPrefix}.${name}`),
     ]),
-    ...(items === undefined ? [] : listFieldPaths(items, `${at}[]`)),
-    ...(values === undefined ? [] : listFieldPaths(values, `${at}.*`)),
+    ...(items === undefined ? [] : listFieldPaths(items, `${pathPrefix}[]`)),
+    ...(values === undefined ? [] : listFieldPaths(values, `${pathPrefix}.*`)),
   ];
 }
 

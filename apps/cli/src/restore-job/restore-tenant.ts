@@ -1,7 +1,7 @@
 import { countChanges, formatKey, replacePrefix } from '@etcd-kloset/inspect';
 import { type ReplacePrefixTask } from '@etcd-kloset/kubernetes';
 import { CliError } from '../cli-error.ts';
-import { plural } from '../output/format.ts';
+import { formatCountWithNoun } from '../output/format.ts';
 import { downloadWithTicket } from './download-with-ticket.ts';
 import { type JobContext, loadEtcdConnectionSettings } from './job-context.ts';
 
@@ -26,7 +26,7 @@ export async function restoreTenant(
   if (firstDifference !== undefined) {
     throw new CliError(
       'restore-job.not-verified',
-      `after writing, ${plural(differing.length, 'key differs', 'keys differ')} from the restore point, such as ${formatKey(firstDifference.latin1)}`,
+      `after writing, ${formatCountWithNoun(differing.length, 'key differs', 'keys differ')} from the restore point, such as ${formatKey(firstDifference.latin1)}`,
       {
         advice: `Stop every client that writes below ${prefix}. A value may also exceed etcd's --max-request-bytes.`,
       },

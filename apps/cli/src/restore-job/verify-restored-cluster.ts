@@ -23,14 +23,19 @@ export async function verifyRestoredCluster(task: VerifyClusterTask, context: Jo
   const timeouts = { dialTimeoutMs: CALL_TIMEOUT_MS, commandTimeoutMs: CALL_TIMEOUT_MS };
   const connection = { ...(await loadEtcdConnectionSettings(task.etcd, context)), ...timeouts, signal };
   let verdict!: Verdict;
-  const isDecided = async (): Promise<boolean> => {
+  const refreshVerdictAndCheckFinal = async (): Promise<boolean> => {
     verdict = await checkRestoredClusterOnce(task, connection, context).catch((error: unknown) =>
       toVerdictOrRethrow(error, signal),
     );
     return verdict.status !== 'pending';
   };
   const timeoutMs = task.timeoutSeconds * 1000;
-  await pollUntil(isDecided, { intervalMs: RETRY_DELAY_MS, timeoutMs, onTimeout: () => false, signal });
+  await pollUntil(refreshVerdictAndCheckFinal, {
+    intervalMs: RETRY_DELAY_MS,
+    timeoutMs,
+    onTimeout: () => false,
+    signal,
+  });
   if (verdict.status === 'passed') return verdict.detail;
   throw new CliError(
     'restore-job.not-verified',

@@ -60,8 +60,8 @@ export async function checkInstallation(session: Session, hosts: readonly Host[]
 async function checkHostsReachEtcd(session: Session, hosts: readonly Host[]): Promise<SetupCheck[]> {
   const failures: SetupCheck[] = [];
   const memberHosts = hosts.filter(({ settings }) => settings?.role === 'member');
-  const members = await runOnAll(session, memberHosts, ({ run }) =>
-    run.inspectMember({ selector: session.options.member }).catch((error: unknown) => {
+  const members = await runOnAll(session, memberHosts, ({ operations }) =>
+    operations.inspectMember({ selector: session.options.member }).catch((error: unknown) => {
       failures.push(toFailedCheck('hosts', error));
       return undefined;
     }),
@@ -77,9 +77,9 @@ async function checkHostsReachEtcd(session: Session, hosts: readonly Host[]): Pr
   ];
 }
 
-export async function checkUnits({ name, run }: Host, role: HostRole): Promise<SetupCheck> {
+export async function checkUnits({ name, operations }: Host, role: HostRole): Promise<SetupCheck> {
   const expectedEnabledUnits = listTasks(role).map(getUnitNameToEnable);
-  const faults = (await run.readUnitStates(listUnitNames(role))).flatMap((unit) => {
+  const faults = (await operations.readUnitStates(listUnitNames(role))).flatMap((unit) => {
     if (unit.hasFailed) return `${unit.name} has failed`;
     if (!expectedEnabledUnits.includes(unit.name)) return [];
     return !unit.isActive
@@ -95,8 +95,8 @@ export async function checkUnits({ name, run }: Host, role: HostRole): Promise<S
 }
 
 /** Runs `status` on the host, which also shows that its key and its credentials work. */
-async function checkHealth({ name, run }: Host, program: string): Promise<SetupCheck> {
-  const { ok, stderr } = await run.runProgram({ program, words: ['status', '--quiet'] });
+async function checkHealth({ name, operations }: Host, program: string): Promise<SetupCheck> {
+  const { ok, stderr } = await operations.runProgram({ program, words: ['status', '--quiet'] });
   const problems = stderr.replace(/^warning: /gm, '');
   if (ok && problems === '')
     return { name: 'health', status: 'passed', detail: `${name}: no problem is open` };

@@ -81,8 +81,10 @@ function formatPlan(plan: Plan): string {
   const { role, hosts, address, survey, cluster, protection, retention, channels } = plan;
   const generatedFiles = survey.newOwners.flatMap((owner) => (owner.kind === 'identity' ? owner.file : []));
   const otherMembers = listMembersNotAmongHosts(hosts.map(({ member }) => member));
-  const clusterState = survey.clusters.includes(cluster ?? '') ? 'its backups continue' : 'new in the store';
-  const interval = hosts[0]!.interval === undefined ? '' : ` every ${hosts[0]!.interval}`;
+  const newOrExistingClusterNote = survey.clusters.includes(cluster ?? '')
+    ? 'its backups continue'
+    : 'new in the store';
+  const intervalPhrase = hosts[0]!.interval === undefined ? '' : ` every ${hosts[0]!.interval}`;
   const credentialOriginLabels = {
     kept: 'those that the hosts have',
     given: 'those of --host-credentials',
@@ -92,7 +94,7 @@ function formatPlan(plan: Plan): string {
     'Plan:',
     formatFields([
       ['store', `${toPortableAddress(address)} (${survey.bundle === undefined ? 'new' : 'exists'})`],
-      ['cluster', role === 'retention' ? (cluster ?? 'all') : `${cluster!} (${clusterState})`],
+      ['cluster', role === 'retention' ? (cluster ?? 'all') : `${cluster!} (${newOrExistingClusterNote})`],
       ['owner key', generatedFiles.length === 0 ? undefined : `${formatNameList(generatedFiles)} (new)`],
       ...hosts.map((host): [string, string] => [host.name, describePlannedHostChanges(host, plan)]),
       [
@@ -105,7 +107,7 @@ function formatPlan(plan: Plan): string {
         'backups',
         role === 'retention'
           ? undefined
-          : `a snapshot every hour and continuous backup${interval}, by one host at a time`,
+          : `a snapshot every hour and continuous backup${intervalPhrase}, by one host at a time`,
       ],
       [
         'retention',

@@ -51,7 +51,7 @@ export function buildHostFiles(plan: Plan, host: PlannedHost, bundle: MasterBund
     ...(settings.prunes && { [CONFIG_FILES.maintenanceKey]: issueMaintenanceCredential(bundle) }),
   };
   // A host that gets its keys from a secret manager must not have them on its disk.
-  const keys = Object.entries(host.variables['ETCD_KLOSET_KEY_COMMAND'] ? {} : credentials).map(
+  const keyFileEntries = Object.entries(host.variables['ETCD_KLOSET_KEY_COMMAND'] ? {} : credentials).map(
     ([name, credential]): [string, string] => [
       name,
       reuseInstalledKeyOrEncodeNew(host.files[name], credential),
@@ -61,7 +61,7 @@ export function buildHostFiles(plan: Plan, host: PlannedHost, bundle: MasterBund
     // The keys and credentials come first, because backup.env makes the units use them.
     config: {
       ...access.files,
-      ...Object.fromEntries(keys),
+      ...Object.fromEntries(keyFileEntries),
       [CONFIG_FILES.settings]: `${JSON.stringify(settings, undefined, 2)}\n`,
       [CONFIG_FILES.variables]: updateEnvironmentFile(host.files[CONFIG_FILES.variables] ?? '', variables),
     },

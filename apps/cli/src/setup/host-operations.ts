@@ -29,11 +29,11 @@ export interface UnitState {
 
 /** Each operation takes at most one argument. Arguments and results must be plain data. */
 export function createSetupOperations(context: HostContext) {
-  const recovery = createHostOperations(context);
+  const recoveryOperations = createHostOperations(context);
   return {
     /** `setup` and `recover` share this lock, so they never change a host at the same time. */
-    lock: (operator: string) => recovery.lock(operator),
-    unlock: recovery.unlock,
+    lock: (operator: string) => recoveryOperations.lock(operator),
+    unlock: recoveryOperations.unlock,
     inspectInstallation: () => inspectInstallation(context),
     inspectMember: ({ selector }: { selector: string | undefined }) => inspectMember(context, selector),
     install: (files: HostFiles) => install(context, files),
@@ -64,8 +64,8 @@ async function install(context: HostContext, { config, units }: HostFiles): Prom
   for (const unit of Object.keys(units))
     if ((await readUnitState(context, unit)).hasFailed) await runSystemctl(context, ['reset-failed', unit]);
   // A running follower loads code on demand, so it must be restarted once the program files have been replaced.
-  const followers = [`${UNITS.follow}@*.service`, serviceName('follow')];
-  if (serviceName('follow') in units) await runSystemctl(context, ['try-restart', ...followers]);
+  const followerUnitPatterns = [`${UNITS.follow}@*.service`, serviceName('follow')];
+  if (serviceName('follow') in units) await runSystemctl(context, ['try-restart', ...followerUnitPatterns]);
 }
 
 /** Replaces a file atomically, so that it has either the old or the new content if a unit starts meanwhile or the power fails. */
@@ -103,8 +103,18 @@ async function startUnit(context: HostContext, unit: string): Promise<void> {
   context.report.waitingFor(unit);
   const { ok, stderr } = await runOnHost('systemctl', ['start', unit], context.signal);
   if (ok) return;
-  const words = ['--unit', unit, '--since', sinceArgument, '--lines', '12', '--output', 'cat', '--quiet'];
-  const { stdout } = await runOnHost('journalctl', words, context.signal);
+  const journalctlArguments = [
+    '--unit',
+    unit,
+    '--since',
+    sinceArgument,
+    '--lines',
+    '12',
+    '--output',
+    'cat',
+    '--quiet',
+  ];
+  const { stdout } = await runOnHost('journalctl', journalctlArguments, context.signal);
   throw new CliError('setup.host-failed', `${unit} failed:\n${stdout.trim() || stderr}`, {
     advice: `See \`journalctl -u ${unit}\`.`,
   });

@@ -24,10 +24,10 @@ export interface Session extends Invocation<typeof setupOptions> {
 export interface Host extends Installation {
   /** The ssh destination, or the name of this machine. */
   readonly name: string;
-  readonly run: SetupOperations;
+  readonly operations: SetupOperations;
   /** The variables of an earlier installation, by `setup` or by hand. */
   readonly variables: Variables;
-  /** Undefined unless `setup` has run on the host. */
+  /** Undefined unless `setup` has operations on the host. */
   readonly settings: HostSettings | undefined;
 }
 
@@ -41,15 +41,15 @@ export async function withHosts<Result>(
   session: Session,
   work: (hosts: readonly Host[], unreachable: UnreachableHosts) => Promise<Result>,
 ): Promise<Result> {
-  const { options, environment, report, signal, waits, ask } = session;
-  const inspectHost = async ({ name, run }: Pick<Host, 'name' | 'run'>): Promise<Host> => {
-    if (options.check !== true) await run.lock(describeOperator(environment));
-    const installation = await run.inspectInstallation();
+  const { options, environment, report, signal, waits: waitNotices, ask } = session;
+  const inspectHost = async ({ name, operations }: Pick<Host, 'name' | 'operations'>): Promise<Host> => {
+    if (options.check !== true) await operations.lock(describeOperator(environment));
+    const installation = await operations.inspectInstallation();
     const { files } = installation;
     return {
       ...installation,
       name,
-      run,
+      operations,
       variables: parseEnvironmentFile(files[CONFIG_FILES.variables] ?? ''),
       settings: parseHostSettings(files[CONFIG_FILES.settings]),
     };
@@ -66,7 +66,7 @@ export async function withHosts<Result>(
         mayPrompt,
         report,
         signal,
-        waits,
+        waits: waitNotices,
       },
       async ({ hosts, unreachable }) => {
         if (unreachable.length > 0 && options.check !== true) throw unreachableError(unreachable);
@@ -79,15 +79,15 @@ export async function withHosts<Result>(
       advice: 'Name the etcd hosts with --ssh, or run the command as root.',
     });
   }
-  const run = createSetupOperations({
+  const localOperations = createSetupOperations({
     files: { root: path.resolve(hostRoot) },
     report: { note: report.note, warn: report.warn, waitingFor: () => undefined },
     signal,
   });
   try {
-    return await work([await inspectHost({ name: hostname(), run })], []);
+    return await work([await inspectHost({ name: hostname(), operations: localOperations })], []);
   } finally {
-    await run.unlock();
+    await localOperations.unlock();
   }
 }
 

@@ -9,7 +9,7 @@ import { parseEnvironmentFile, type Variables } from '../host/environment-file.t
 import { CONFIG_FILES, CONFIG_FOLDER, readOptionalFile } from '../host/host-configuration.ts';
 import { resolveOptions } from '../options/resolve-options.ts';
 import { etcdOptions } from '../options/shared-options.ts';
-import { etcdConnection } from '../store/etcd-connection.ts';
+import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
 import { findProgramPath, compareInstalledWithRunning, type ProgramState } from './installed-program.ts';
 import { listUnitNames, UNIT_FOLDER } from './units.ts';
 
@@ -58,12 +58,12 @@ export async function inspectInstallation(context: HostContext): Promise<Install
 }
 
 export async function readConfigFiles({ files }: HostContext): Promise<Record<string, string>> {
-  const content: Record<string, string> = {};
+  const textByFileName: Record<string, string> = {};
   for (const name of await listHostFolder(files, CONFIG_FOLDER)) {
     if (!Object.values<string>(CONFIG_FILES).includes(name) && !name.startsWith(STORE_FILE_PREFIX)) continue;
-    content[name] = (await readOptionalFile(path.join(files.root, CONFIG_FOLDER, name))) ?? '';
+    textByFileName[name] = (await readOptionalFile(path.join(files.root, CONFIG_FOLDER, name))) ?? '';
   }
-  return content;
+  return textByFileName;
 }
 
 /**
@@ -96,15 +96,15 @@ export async function inspectMember(
   const configuredVariables = parseEnvironmentFile(
     (await readConfigFiles(context))[CONFIG_FILES.variables] ?? '',
   );
-  const variables = await listMissingVariables(context, member, configuredVariables);
-  const environment = { ...configuredVariables, ...variables };
+  const detectedVariables = await detectValuesForUnsetVariables(context, member, configuredVariables);
+  const environment = { ...configuredVariables, ...detectedVariables };
   const { values: options, sourceOf } = resolveOptions(
     etcdOptions,
     { getOptionValue: () => undefined },
     environment,
   );
   const client = await connectEtcd({
-    ...(await etcdConnection({ options, sourceOf, report, environment })),
+    ...(await buildEtcdConnectionSettings({ options, sourceOf, report, environment })),
     signal,
   });
   try {
@@ -115,7 +115,7 @@ export async function inspectMember(
       kind: member.kind,
       clusterId: client.clusterId,
       memberNames: members.map(({ name }) => name).sort(),
-      variables,
+      variables: detectedVariables,
     };
   } finally {
     client.close();
@@ -123,7 +123,7 @@ export async function inspectMember(
 }
 
 /** The administrator's own connection settings and preset stay. */
-async function listMissingVariables(
+async function detectValuesForUnsetVariables(
   { files }: HostContext,
   { kind, clientUrls, tls, apiServer }: HostMember,
   configured: Variables,

@@ -21,7 +21,7 @@ import { createStoreForOwners, prepareEmptyLocation, RETRY_TIMEOUT_MS } from '..
 import { CliError } from '../cli-error.ts';
 import { isKeyCommandPseudoFile } from '../store/key-command.ts';
 import { labelFromFileName, type NewOwner, parseAndValidateNewOwners } from '../store/new-owners.ts';
-import { type GivenOwnerKeys, openOwnerBundle } from '../store/open-keys-from-options.ts';
+import { type GivenOwnerKeys, openMasterKeysAsOwner } from '../store/open-keys-from-options.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { UsageError } from '../usage-error.ts';
@@ -48,14 +48,14 @@ export async function inspectStoreLocation(session: Session, address: string): P
     const bundle = store && (await openOwnerKey(session, store));
     const newOwners = store === undefined ? await planNewOwners(session) : [];
     (await requireNoFatalLifecycleRules(storage, signal)).forEach(report.warn);
-    const locks = await testLockEnforcement(storage, signal);
-    requireRequestedLocksEnforced(storage, locks);
+    const objectLockReport = await testLockEnforcement(storage, signal);
+    requireRequestedLocksEnforced(storage, objectLockReport);
     const clusters = store && bundle ? await listClusters(store, createOwnerRing(bundle)) : [];
     return {
       bundle,
       newOwners,
       clusters: clusters.map(({ name }) => name),
-      locks,
+      locks: objectLockReport,
       requestedLock: storage.lock?.requestedTerms,
     };
   };
@@ -129,7 +129,7 @@ async function openOwnerKey(session: Session, store: Store): Promise<MasterBundl
     );
   }
   const sourceOf = usesDefaultKeyFile ? () => 'command line' as const : session.sourceOf;
-  const bundle = await openOwnerBundle(store, { ...session, given: ownerKeyFiles, sourceOf });
+  const bundle = await openMasterKeysAsOwner(store, { ...session, given: ownerKeyFiles, sourceOf });
   await requireNewestEpoch(store, bundle);
   return bundle;
 }
@@ -146,14 +146,19 @@ async function planNewOwners(session: Session): Promise<NewOwner[]> {
   }
   const { identityFile, passphraseFile } = listOwnerKeyFiles(session);
   const existingFiles = identityFile.filter((file) => isKeyCommandPseudoFile(file) || existsSync(file));
-  const recipient = [];
+  const recipients = [];
   for (const file of existingFiles) {
     for (const identity of (await readIdentityFile(file)).identities)
-      recipient.push(`${labelFromFileName(file)}=${await deriveRecipient(identity)}`);
+      recipients.push(`${labelFromFileName(file)}=${await deriveRecipient(identity)}`);
   }
   const identityFilesToGenerate = identityFile.filter((file) => !existingFiles.includes(file));
   return parseAndValidateNewOwners(
-    { recipient, passphraseFiles: passphraseFile, generateIdentity: identityFilesToGenerate, classic: false },
+    {
+      recipient: recipients,
+      passphraseFiles: passphraseFile,
+      generateIdentity: identityFilesToGenerate,
+      classic: false,
+    },
     report,
   );
 }

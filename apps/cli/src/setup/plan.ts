@@ -45,21 +45,22 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
   const role = chooseRole(session, hosts);
   const members = role === 'member' ? await inspectMembers(session, hosts) : [];
   const installedSettings = hosts.find(({ settings }) => settings !== undefined)?.settings;
-  const retention = listRetentionArguments(session) ?? installedSettings?.retention ?? DEFAULT_RETENTION;
+  const retentionArguments =
+    listRetentionArguments(session) ?? installedSettings?.retention ?? DEFAULT_RETENTION;
   const store = options.store ?? (hosts.some(hasStoreConfigured) ? undefined : await askForStore(session));
   const sessionWithStore = { ...session, options: { ...options, store } };
   const channels = await planNotificationChannels(session, installedSettings?.channels);
 
   const givenAddress = chooseStoreAddress(sessionWithStore, hosts);
   const survey = await inspectStoreLocation(sessionWithStore, givenAddress);
-  const lock = chooseObjectLockTerms(survey.locks, survey.requestedLock);
+  const objectLockTerms = chooseObjectLockTerms(survey.locks, survey.requestedLock);
   const address =
-    lock?.isInAddress === true
-      ? withObjectLockParameter(givenAddress, `${lock.terms.mode}:${lock.terms.days}d`)
+    objectLockTerms?.isInAddress === true
+      ? withObjectLockParameter(givenAddress, `${objectLockTerms.terms.mode}:${objectLockTerms.terms.days}d`)
       : givenAddress;
   const cluster = chooseClusterName(session, role, hosts, address, survey);
-  const accesses = await planStoreAccess(sessionWithStore, address, hosts);
-  const canDelete = await probeWhetherHostsCanDelete(session, address, accesses);
+  const storeAccessPerHost = await planStoreAccess(sessionWithStore, address, hosts);
+  const canDelete = await probeWhetherHostsCanDelete(session, address, storeAccessPerHost);
   if (role === 'retention' && canDelete === false) {
     throw new CliError('setup.no-credentials', 'retention needs credentials that can delete', {
       advice:
@@ -73,20 +74,20 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
     hosts: hosts.map((host, index) => ({
       ...host,
       member: members[index],
-      access: accesses[index]!,
+      access: storeAccessPerHost[index]!,
       interval: role === 'member' ? chooseFollowInterval(session, [host, ...hosts]) : undefined,
     })),
     address,
     survey,
     cluster,
     protection: {
-      lock: lock?.terms,
+      lock: objectLockTerms?.terms,
       isVersioned: survey.locks?.versioned === true,
       canDelete,
       isDeleteAllowed: role === 'retention' || (options.allowDelete ?? wasDeleteAllowed),
       hasOtherClusters: survey.clusters.some((name) => name !== cluster),
     },
-    retention,
+    retention: retentionArguments,
     channels,
   };
 }
@@ -102,11 +103,12 @@ function chooseFollowInterval({ options }: Session, hosts: readonly Host[]): str
 }
 
 function chooseRole({ options }: Session, hosts: readonly Host[]): HostRole {
-  const isRetention = options.retentionOnly ?? hosts.every(({ settings }) => settings?.role === 'retention');
+  const isRetentionOnly =
+    options.retentionOnly ?? hosts.every(({ settings }) => settings?.role === 'retention');
   const backupHost = hosts.find(
     ({ files, settings }) => settings?.role === 'member' || files[CONFIG_FILES.writerKey],
   );
-  if (isRetention && backupHost !== undefined) {
+  if (isRetentionOnly && backupHost !== undefined) {
     throw new CliError(
       'setup.conflict',
       `${backupHost.name} takes backups, so it cannot be the machine for retention`,
@@ -115,13 +117,13 @@ function chooseRole({ options }: Session, hosts: readonly Host[]): HostRole {
       },
     );
   }
-  return isRetention ? 'retention' : 'member';
+  return isRetentionOnly ? 'retention' : 'member';
 }
 
 async function inspectMembers(session: Session, hosts: readonly Host[]): Promise<ClusterMember[]> {
   requireNoForeignUnits(hosts);
-  const members = await runOnAll(session, hosts, ({ run }) =>
-    run.inspectMember({ selector: session.options.member }),
+  const members = await runOnAll(session, hosts, ({ operations }) =>
+    operations.inspectMember({ selector: session.options.member }),
   );
   const otherClusterHosts = hosts.filter((_, index) => members[index]!.clusterId !== members[0]!.clusterId);
   if (otherClusterHosts.length > 0) {
@@ -164,19 +166,19 @@ async function askForStore({ ask }: Session): Promise<string> {
  */
 function chooseStoreAddress({ options }: Session, hosts: readonly Host[]): string {
   const address =
-    options.store ?? toPortableAddress(requireSameVariableOnHosts(hosts, 'ETCD_KLOSET_STORE', '--store')!);
+    options.store ?? toPortableAddress(requireCommonVariableValue(hosts, 'ETCD_KLOSET_STORE', '--store')!);
   if (detectStorageKind(address) === 'local' && options.ssh.length > 0) {
     throw new UsageError(
       'With --ssh, the store cannot be a folder, because this machine and every host must reach it.',
       `Give an address with one of these schemes: ${REMOTE_BACKENDS.map(({ scheme }) => `${scheme}://`).join(', ')}.`,
     );
   }
-  const locks = hosts
+  const lockParameters = hosts
     .flatMap(({ variables }) => variables['ETCD_KLOSET_STORE'] ?? [])
     .filter((each) => redactUrl(each) === redactUrl(address))
     .flatMap((each) => findParameter(each, 'lock') ?? []);
-  return findParameter(address, 'lock') === undefined && locks.length > 0
-    ? withObjectLockParameter(address, locks[0])
+  return findParameter(address, 'lock') === undefined && lockParameters.length > 0
+    ? withObjectLockParameter(address, lockParameters[0])
     : address;
 }
 
@@ -187,7 +189,7 @@ function chooseClusterName(
   address: string,
   { clusters }: StoreSurvey,
 ): string | undefined {
-  const name = options.cluster ?? requireSameVariableOnHosts(hosts, 'ETCD_KLOSET_CLUSTER', '--cluster');
+  const name = options.cluster ?? requireCommonVariableValue(hosts, 'ETCD_KLOSET_CLUSTER', '--cluster');
   if (role === 'retention' && name !== undefined && !clusters.includes(name))
     throw new UsageError(
       `The store has no cluster ${name}.`,
@@ -201,7 +203,7 @@ function chooseClusterName(
   );
 }
 
-function requireSameVariableOnHosts(
+function requireCommonVariableValue(
   hosts: readonly Host[],
   variable: string,
   flag: string,

@@ -1,5 +1,5 @@
 /* Decides what protects the backups from an intruder on a host, and what the hosts may therefore do. It has no side effects. */
-import { plural } from '@etcd-kloset/errors';
+import { formatCountWithNoun } from '@etcd-kloset/errors';
 import { type LockReport, type LockTerms } from '@etcd-kloset/storage';
 import { STORAGE_BACKENDS, type StorageKind } from '@etcd-kloset/storage/backends';
 
@@ -44,9 +44,9 @@ export function mayHostsPrune({ lock, canDelete, isDeleteAllowed, hasOtherCluste
 }
 
 export function describeLock({ mode, days }: LockTerms): string {
-  const exception =
+  const lockBypassNote =
     mode === 'compliance' ? 'not even an administrator' : 'except with s3:BypassGovernanceRetention';
-  return `Object Lock in ${mode} mode: for ${plural(days, 'day')} nobody can delete a backup, ${exception}`;
+  return `Object Lock in ${mode} mode: for ${formatCountWithNoun(days, 'day')} nobody can delete a backup, ${lockBypassNote}`;
 }
 
 /** Says what an intruder can do to backups without a lock, and how to prevent it. */

@@ -58,11 +58,11 @@ export async function startAndTestUnits(
   const unitsToEnable = listTasks(role)
     .filter((task) => task !== 'status')
     .map(getUnitNameToEnable);
-  await hosts[0]!.run.enableUnits(unitsToEnable);
+  await hosts[0]!.operations.enableUnits(unitsToEnable);
   if (isBackedUp)
     await runTestStep('restore', 'restoring the backup as a test', () => testRestore(session, cluster));
   await runTestStep('notify', 'sending a test notification', () => testNotifications(session, plan));
-  await runOnAll(session, hosts.slice(1), ({ run }) => run.enableUnits(unitsToEnable));
+  await runOnAll(session, hosts.slice(1), ({ operations }) => operations.enableUnits(unitsToEnable));
   if (isBackedUp || role === 'retention')
     await runTestStep('store', 'checking the store', () => testMaintenance(plan));
   if (isBackedUp) {
@@ -73,7 +73,9 @@ export async function startAndTestUnits(
   }
   // The status timer is enabled last. Otherwise it would report that continuous backup has not begun.
   if (role === 'member')
-    await runOnAll(session, hosts, ({ run }) => run.enableUnits([getUnitNameToEnable('status')]));
+    await runOnAll(session, hosts, ({ operations }) =>
+      operations.enableUnits([getUnitNameToEnable('status')]),
+    );
   return [...checks, ...(await runOnAll(session, hosts, (host) => checkUnits(host, role)))];
 }
 
@@ -82,13 +84,13 @@ function findNewestVerifiedSnapshot(cluster: Cluster): Promise<SnapshotSummary |
 }
 
 async function testBackup(session: Session, { hosts }: Plan, cluster: Cluster): Promise<Outcome> {
-  const { name, run, program } = hosts[0]!;
+  const { name, operations, program } = hosts[0]!;
   const earlierBackup = await findNewestVerifiedSnapshot(cluster);
-  await run.startUnit(serviceName('backup'));
+  await operations.startUnit(serviceName('backup'));
   // If the unit skipped the backup because this hour already has one, run a backup directly, because new keys and
   // credentials must be tested.
   if ((await findNewestVerifiedSnapshot(cluster))?.id === earlierBackup?.id) {
-    const { ok, stderr } = await run.runProgram({
+    const { ok, stderr } = await operations.runProgram({
       program: program.path,
       words: ['backup', '--require-proof', '--quiet'],
     });
@@ -101,7 +103,7 @@ async function testBackup(session: Session, { hosts }: Plan, cluster: Cluster): 
     });
   }
   // The other hosts reach etcd and the store, and find that no backup is due.
-  await runOnAll(session, hosts.slice(1), (host) => host.run.startUnit(serviceName('backup')));
+  await runOnAll(session, hosts.slice(1), (host) => host.operations.startUnit(serviceName('backup')));
   return {
     status: 'passed',
     detail: `snapshot ${snapshot.id} of revision ${formatCount(snapshot.revision)} is verified`,
@@ -141,8 +143,8 @@ async function testNotifications(session: Session, { hosts, channels }: Plan): P
     const remedy = 'Run the command again with --heartbeat URL or --notify FILE.';
     return { status: 'warning', detail: 'nobody is notified if backups stop', remedy };
   }
-  const failures = await runOnAll(session, hosts, async ({ name, run, program }) => {
-    const { ok, stderr } = await run.runProgram({
+  const failures = await runOnAll(session, hosts, async ({ name, operations, program }) => {
+    const { ok, stderr } = await operations.runProgram({
       program: program.path,
       words: ['run-unit', 'test-notification'],
     });
@@ -159,7 +161,7 @@ async function testNotifications(session: Session, { hosts, channels }: Plan): P
 }
 
 async function testMaintenance({ hosts, protection }: Plan): Promise<Outcome> {
-  await hosts[0]!.run.startUnit(serviceName('maintenance'));
+  await hosts[0]!.operations.startUnit(serviceName('maintenance'));
   const steps = [
     ...(protection.lock === undefined ? [] : ['lock extension']),
     ...(mayHostsPrune(protection) ? ['retention'] : []),
@@ -194,7 +196,7 @@ function testContinuousBackup({ signal }: Session, plan: Plan, cluster: Cluster)
 
 async function testMonitoring(plan: Plan, cluster: Cluster): Promise<Outcome> {
   // The hosts run one after the other, because rounds of monitoring must not overlap.
-  for (const { run } of plan.hosts) await run.startUnit(serviceName('status'));
+  for (const { operations } of plan.hosts) await operations.startUnit(serviceName('status'));
   const { problems } = (await readStatus(plan, cluster)).list;
   if (problems.length === 0) return { status: 'passed', detail: 'no problem is open' };
   return {

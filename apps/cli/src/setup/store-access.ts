@@ -59,7 +59,7 @@ export async function planStoreAccess(
     return store !== undefined && detectStorageKind(store) === kind;
   });
   const access = kind === 's3' ? await resolveS3Access(address) : { address, credentials: undefined };
-  const copiedFiles =
+  const addressAndFilesToCopy =
     options.store === undefined ? undefined : await readFilesAndRewriteAddress(access.address);
   const credentials =
     options.hostCredentials && (await readSecretFile(options.hostCredentials, 'credentials file'));
@@ -69,22 +69,22 @@ export async function planStoreAccess(
     const templateHost = configuredHosts.includes(host) ? host : configuredHosts[0];
     const pickFromTemplateHost = (part: 'files' | 'variables', pattern: RegExp): Record<string, string> =>
       pickEntriesByKeyPattern(templateHost?.[part] ?? {}, pattern);
-    const storeAccess = copiedFiles ?? {
+    const storeAccess = addressAndFilesToCopy ?? {
       address: templateHost!.variables['ETCD_KLOSET_STORE']!,
       files: pickFromTemplateHost('files', new RegExp(`^${STORE_FILE_PREFIX}[\\w-]+$`)),
     };
     const hostAddress = withObjectLockParameter(storeAccess.address, findParameter(address, 'lock'));
     if (kind !== 's3') {
-      const ownVariables =
-        copiedFiles !== undefined && kind === 'azblob'
+      const operatorAzureVariables =
+        addressAndFilesToCopy !== undefined && kind === 'azblob'
           ? pickEntriesByKeyPattern(environment, AZURE_VARIABLE)
           : {};
-      const variables = { ...pickFromTemplateHost('variables', AZURE_VARIABLE), ...ownVariables };
+      const variables = { ...pickFromTemplateHost('variables', AZURE_VARIABLE), ...operatorAzureVariables };
       return {
         address: hostAddress,
         files: storeAccess.files,
         variables,
-        origin: copiedFiles ? 'this machine' : 'kept',
+        origin: addressAndFilesToCopy ? 'this machine' : 'kept',
       };
     }
     const withCredentials = (text: string): Pick<StoreAccess, 'address' | 'files'> => ({
@@ -125,8 +125,8 @@ function pickEntriesByKeyPattern(
   );
 }
 
-function requireLongLivedCredentials(isLasting: boolean): void {
-  if (isLasting) return;
+function requireLongLivedCredentials(isLongLived: boolean): void {
+  if (isLongLived) return;
   throw new CliError(
     'setup.no-credentials',
     'the S3 credentials are temporary, so the hosts cannot use them',
@@ -145,9 +145,12 @@ async function readFilesAndRewriteAddress(address: string): Promise<Pick<StoreAc
       address: address.startsWith('file:') ? fileURLToPath(address) : path.resolve(address),
       files: {},
     };
-  const hasOneOf = (...names: string[]): boolean =>
+  const hasAnyParameter = (...names: string[]): boolean =>
     names.some((name) => findParameter(address, name) !== undefined);
-  if (kind === 'sftp' && !(hasOneOf('identity', 'password-file') && hasOneOf('fingerprint', 'known-hosts'))) {
+  if (
+    kind === 'sftp' &&
+    !(hasAnyParameter('identity', 'password-file') && hasAnyParameter('fingerprint', 'known-hosts'))
+  ) {
     throw new UsageError(
       'The hosts cannot use your SSH agent, your SSH configuration or your known hosts for the store.',
       'Give an address such as sftp://USER@HOST/PATH?identity=FILE&known-hosts=FILE. Both files are copied to the hosts.',
@@ -202,10 +205,10 @@ async function probeWriteAndDeletePermission(
   const content = Buffer.from('probe\n');
   const withProbeFolder = async (
     url: string,
-    open: OpenOptions,
+    openOptions: OpenOptions,
     work: (storage: Storage) => Promise<unknown>,
   ): Promise<void> => {
-    const storage = await openStorageWithRetry(url, open, { signal, giveUpAfterMs: RETRY_TIMEOUT_MS });
+    const storage = await openStorageWithRetry(url, openOptions, { signal, giveUpAfterMs: RETRY_TIMEOUT_MS });
     await work(storage).finally(() => storage.close());
   };
   const unlockedAddress = withObjectLockParameter(folder, undefined);

@@ -80,7 +80,7 @@ export function formatUnits(options: UnitOptions): Record<string, string> {
 
 function formatService(task: Task, { program, storeFolder }: UnitOptions): string {
   const folder = storeFolder && `"${storeFolder.replace(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`;
-  const sandbox = BACKUP_UNIT.slice(BACKUP_UNIT.indexOf('# The spool'))
+  const serviceDirectives = BACKUP_UNIT.slice(BACKUP_UNIT.indexOf('# The spool'))
     .replace(/^ExecStart=.*/m, `StateDirectory=%N\nExecStart=${program} run-unit ${task}`)
     .replaceAll('%N', getStateFolderName(task))
     .trimEnd();
@@ -95,7 +95,7 @@ function formatService(task: Task, { program, storeFolder }: UnitOptions): strin
     '[Service]',
     ...(task === 'follow' ? ['Restart=always', 'RestartSec=30'] : ['Type=oneshot']),
     ...(task === 'status' ? ['TimeoutStartSec=5min'] : []),
-    sandbox,
+    serviceDirectives,
     ...(folder === undefined ? [] : formatStoreFolderDirectives(folder)),
     ...(task === 'follow' ? ['', '[Install]', 'WantedBy=multi-user.target'] : []),
     '',
@@ -117,7 +117,7 @@ function formatStoreFolderDirectives(folder: string): string[] {
 
 function formatTimer(task: Exclude<Task, 'follow'>, { position, memberCount }: UnitOptions): string {
   const padToTwoDigits = (value: number): string => String(value).padStart(2, '0');
-  const calendars = {
+  const onCalendarByTask = {
     // The first host normally takes the snapshot, and the others find it in the store.
     backup: `*:${padToTwoDigits(Math.floor((position * 30) / memberCount))}:10`,
     // One host runs in each minute, so no two of them notify at once.
@@ -130,7 +130,7 @@ function formatTimer(task: Exclude<Task, 'follow'>, { position, memberCount }: U
     `Description=${DESCRIPTIONS[task]}`,
     '',
     '[Timer]',
-    `OnCalendar=*-*-* ${calendars[task]} UTC`,
+    `OnCalendar=*-*-* ${onCalendarByTask[task]} UTC`,
     'AccuracySec=1s',
     ...(task === 'status' ? [] : ['Persistent=yes']),
     '',

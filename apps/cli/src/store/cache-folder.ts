@@ -45,9 +45,9 @@ const KINDS = {
  * @returns undefined for a user without a home folder, as in containers
  */
 export function resolveXdgFolder(kind: keyof typeof KINDS, environment: Environment): string | undefined {
-  const { variable, inHome } = KINDS[kind];
+  const { variable, inHome: defaultPathInHome } = KINDS[kind];
   const folder = environment[variable];
   if (folder !== undefined && path.isAbsolute(folder)) return path.join(folder, 'etcd-kloset');
   const homePath = getHomeFolder(environment);
-  return homePath === undefined ? undefined : path.join(homePath, inHome, 'etcd-kloset');
+  return homePath === undefined ? undefined : path.join(homePath, defaultPathInHome, 'etcd-kloset');
 }

@@ -15,7 +15,12 @@ import { CliError } from '../cli-error.ts';
 import { type Invocation } from '../commands/command.ts';
 import { type initOptions } from '../commands/init.ts';
 import { type Report } from '../output/report.ts';
-import { type CreatedOwner, createOwnerKeyFile, type NewOwner, notPostQuantumWarning } from './new-owners.ts';
+import {
+  type CreatedOwner,
+  createOwnerKeyFile,
+  type NewOwner,
+  buildNotPostQuantumWarning,
+} from './new-owners.ts';
 import { addToKnownStores } from './store-identity.ts';
 import { warnIfNoConditionalWrites } from './with-storage.ts';
 
@@ -42,7 +47,7 @@ export async function createStoreForOwners(
     const keyFiles = createdOwners.map(({ keyFile }) => keyFile);
     const store = await createStore(storage, bundle.store, keyFiles, undefined, report.warn);
     await addToKnownStores(store, environment);
-    const warning = notPostQuantumWarning(createdOwners);
+    const warning = buildNotPostQuantumWarning(createdOwners);
     if (warning !== undefined) report.warn(warning);
     warnIfNoConditionalWrites(storage, report);
     return { store, bundle, createdOwners };

@@ -70,6 +70,6 @@ export async function readValues(
   entries: readonly KeyEntry[],
 ): Promise<readonly Uint8Array[]> {
   const values: Uint8Array[] = [];
-  await view.read(entries, (at, value) => void (values[at] = Uint8Array.from(value)));
+  await view.readValues(entries, (at, value) => void (values[at] = Uint8Array.from(value)));
   return values;
 }

@@ -6,7 +6,7 @@ import { type ExitCode, type Invocation } from '../commands/command.ts';
 import { type diffOptions } from '../commands/diff.ts';
 import { UsageError } from '../usage-error.ts';
 import { resolveRestorePoint } from './resolve-restore-point.ts';
-import { etcdConnection } from './etcd-connection.ts';
+import { buildEtcdConnectionSettings } from './etcd-connection.ts';
 import { type ReadWithThaw, catchColdStorageExit, withNamedSnapshotView } from './with-snapshot-view.ts';
 import { withStore } from './with-store.ts';
 
@@ -14,17 +14,17 @@ type SidesInvocation = Invocation<typeof diffOptions>;
 
 /** One of the two states that `diff` compares. */
 interface Side {
-  readonly is: 'snapshot' | 'live' | 'file' | 'folder';
+  readonly kind: 'snapshot' | 'live' | 'file' | 'folder';
   readonly name: string;
   readonly revision: number | undefined;
   readonly time?: Date | undefined;
 }
 
 export interface OpenedSide {
-  readonly is: Side['is'];
+  readonly kind: Side['kind'];
   readonly view: KeyView;
   readonly snapshot?: OpenedSnapshot;
-  readonly reading: ReadWithThaw;
+  readonly readWithThaw: ReadWithThaw;
 }
 
 /**
@@ -41,16 +41,16 @@ export async function withDiffSides(
   const { revision, store, time } = invocation.options;
   if (revision !== undefined && firstSide.revision !== undefined)
     throw new UsageError(`--revision and ${names[0]!} both specify a revision.`, 'Give one of them.');
-  if (time !== undefined && firstSide.is !== 'snapshot')
+  if (time !== undefined && firstSide.kind !== 'snapshot')
     throw new UsageError(
       `--time needs a snapshot in a store, but ${names[0]!} is not one.`,
       'Give `latest`, or the id of a snapshot.',
     );
   const requestedSides = [{ ...firstSide, revision: firstSide.revision ?? revision, time }, ...otherSides];
-  if (!sides.some(({ is }) => is === 'snapshot'))
+  if (!sides.some(({ kind }) => kind === 'snapshot'))
     return withOpenedSides(invocation, requestedSides, undefined, work);
   if (store === undefined) {
-    const { name } = sides.find(({ is }) => is === 'snapshot')!;
+    const { name } = sides.find(({ kind }) => kind === 'snapshot')!;
     throw new UsageError(
       `--store is missing: ${name} refers to a snapshot in a store.`,
       'Give --store STORE, or set ETCD_KLOSET_STORE. Write ./NAME for a file.',
@@ -71,12 +71,12 @@ async function withOpenedSides(
   work: (sides: readonly OpenedSide[]) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   if (side === undefined) return work([]);
-  const { is, name: reference, ...pointOptions } = side;
-  const openRemainingSidesAndRun = (openedSide: Omit<OpenedSide, 'is'>): Promise<ExitCode> =>
+  const { kind, name: reference, ...pointOptions } = side;
+  const openRemainingSidesAndRun = (openedSide: Omit<OpenedSide, 'kind'>): Promise<ExitCode> =>
     withOpenedSides(invocation, otherSides, store, (remainingSides) =>
-      work([{ is, ...openedSide }, ...remainingSides]),
+      work([{ kind, ...openedSide }, ...remainingSides]),
     );
-  if (is === 'snapshot') {
+  if (kind === 'snapshot') {
     const { cluster } = invocation.options;
     const restorePoint = await resolveRestorePoint(
       store!,
@@ -85,12 +85,12 @@ async function withOpenedSides(
       invocation,
     );
     return withNamedSnapshotView(invocation, { ...store!, ...restorePoint }, (view, readWithThaw, snapshot) =>
-      openRemainingSidesAndRun({ view, reading: readWithThaw, snapshot }),
+      openRemainingSidesAndRun({ view, readWithThaw, snapshot }),
     );
   }
   const view = await openLiveOrLocalView(invocation, side);
   try {
-    return await openRemainingSidesAndRun({ view, reading: (_, readData) => readData() });
+    return await openRemainingSidesAndRun({ view, readWithThaw: (_, readData) => readData() });
   } finally {
     await view.close();
   }
@@ -98,11 +98,12 @@ async function withOpenedSides(
 
 async function openLiveOrLocalView(
   invocation: SidesInvocation,
-  { is, name, revision }: Side,
+  { kind, name, revision }: Side,
 ): Promise<KeyView> {
   const { report, signal } = invocation;
-  if (is === 'live') return viewCluster(await etcdConnection(invocation), { revision, signal });
-  return (is === 'folder' ? viewDataDir : viewFile)(name, { revision, signal, warn: report.warn });
+  if (kind === 'live')
+    return viewCluster(await buildEtcdConnectionSettings(invocation), { revision, signal });
+  return (kind === 'folder' ? viewDataDir : viewFile)(name, { revision, signal, warn: report.warn });
 }
 
 const AT_REVISION = /^(.+)@(\d{1,15})$/s;
@@ -110,11 +111,11 @@ const REFERENCE = /^(latest|\d{1,8}(t\d*(z(-[\da-f]*)?)?)?)$/i;
 
 async function parseSide(text: string): Promise<Side> {
   const kindOfText = await detectSideKind(text);
-  if (kindOfText !== undefined) return { is: kindOfText, name: text, revision: undefined };
+  if (kindOfText !== undefined) return { kind: kindOfText, name: text, revision: undefined };
   const [, name = text, revision] = AT_REVISION.exec(text) ?? [];
   const kindOfName = await detectSideKind(name);
   if (kindOfName !== undefined)
-    return { is: kindOfName, name, revision: revision === undefined ? undefined : Number(revision) };
+    return { kind: kindOfName, name, revision: revision === undefined ? undefined : Number(revision) };
   throw new UsageError(
     `${text} is neither a snapshot nor an existing file or folder.`,
     'Give `latest`, a snapshot id or id prefix, `live`, a snapshot file, or an etcd data directory.',
@@ -122,7 +123,7 @@ async function parseSide(text: string): Promise<Side> {
 }
 
 /** A name that looks like a snapshot reference is treated as a snapshot. A file with such a name must be given as ./NAME. */
-async function detectSideKind(name: string): Promise<Side['is'] | undefined> {
+async function detectSideKind(name: string): Promise<Side['kind'] | undefined> {
   if (name === 'live') return 'live';
   if (REFERENCE.test(name)) return 'snapshot';
   const stats = await stat(name).catch(() => undefined);

@@ -1,9 +1,9 @@
 import { etcdOptions } from '../options/shared-options.ts';
 import { resolveOptions, type Source } from '../options/resolve-options.ts';
 import { type Report } from '../output/report.ts';
-import { etcdConnection } from './etcd-connection.ts';
+import { buildEtcdConnectionSettings } from './etcd-connection.ts';
 
-type Options = Parameters<typeof etcdConnection>[0]['options'];
+type Options = Parameters<typeof buildEtcdConnectionSettings>[0]['options'];
 
 const none: Options = {
   endpoints: ['127.0.0.1:2379'],
@@ -26,7 +26,7 @@ const none: Options = {
 function connection(typed: Partial<Options>, environment: Partial<Options> = {}) {
   const sourceOf = (name: string): Source =>
     name in typed ? 'command line' : name in environment ? 'environment' : 'default';
-  return etcdConnection({
+  return buildEtcdConnectionSettings({
     options: { ...none, ...environment, ...typed },
     sourceOf,
     report: {} as Report,
@@ -43,7 +43,10 @@ describe('variables of etcdctl', () => {
       environment,
     );
     const report = { warn: (sentence: string) => void warnings.push(sentence) } as Report;
-    return { ...(await etcdConnection({ options: values, sourceOf, report, environment })), warnings };
+    return {
+      ...(await buildEtcdConnectionSettings({ options: values, sourceOf, report, environment })),
+      warnings,
+    };
   }
 
   it.each(['ETCDCTL_ENDPOINTS', 'ETCDCTL_ENDPOINT', 'ETCDCTL_PEERS'])(
@@ -85,7 +88,7 @@ describe('variables of etcdctl', () => {
   });
 });
 
-describe('etcdConnection', () => {
+describe('buildEtcdConnectionSettings', () => {
   it('uses TLS only if a TLS option is given', async () => {
     await expect(connection({})).resolves.toMatchObject({ tls: undefined, auth: undefined });
     await expect(connection({ cacert: 'ca.crt' })).resolves.toMatchObject({ tls: { caFile: 'ca.crt' } });

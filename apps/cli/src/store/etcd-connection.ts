@@ -20,7 +20,7 @@ interface PresetOptions {
  *
  * @throws UsageError, EtcdError `etcd.bad-endpoint`
  */
-export async function etcdConnection({
+export async function buildEtcdConnectionSettings({
   options,
   sourceOf,
   report,
@@ -56,16 +56,18 @@ async function findPresetConnection({
 }: PresetOptions): Promise<Pick<EtcdConnection, 'endpoints' | 'tls'> | undefined> {
   if (attachPreset === undefined) return undefined;
   const { detectEtcdMember, HostError, resolveHostPath } = await import('@etcd-kloset/hosts');
-  const files = { root: attachRoot };
-  const { member } = await detectEtcdMember(files, { kind: attachPreset }).catch((error: unknown) => {
-    // The default endpoint may still work. Otherwise the backup reports what is wrong with the host's files.
-    if (error instanceof HostError) return { member: undefined };
-    throw error;
-  });
+  const hostFileSystem = { root: attachRoot };
+  const { member } = await detectEtcdMember(hostFileSystem, { kind: attachPreset }).catch(
+    (error: unknown) => {
+      // The default endpoint may still work. Otherwise the backup reports what is wrong with the host's files.
+      if (error instanceof HostError) return { member: undefined };
+      throw error;
+    },
+  );
   const endpoint = member?.clientUrls[0];
   if (endpoint === undefined) return undefined;
   const tls = endpoint.startsWith('https:') ? member?.tls : undefined;
-  const toHostPath = (file: string): string => resolveHostPath(files, file).here;
+  const toHostPath = (file: string): string => resolveHostPath(hostFileSystem, file).here;
   return {
     endpoints: [endpoint],
     tls: tls && {
@@ -159,12 +161,12 @@ async function resolveAuth(
     if (isOnCommandLine) throw new UsageError('A password is given without --user.');
     return undefined;
   }
-  const colon = userOption.indexOf(':');
-  const user = colon < 0 ? userOption : userOption.slice(0, colon);
+  const colonIndex = userOption.indexOf(':');
+  const user = colonIndex < 0 ? userOption : userOption.slice(0, colonIndex);
   if (user === '') throw new UsageError('--user has no name.');
   const readFromFile = passwordFile === undefined ? undefined : () => readPassword(passwordFile, report);
   const passwordSources = [
-    { from: sourceOf('user'), read: colon < 0 ? undefined : () => userOption.slice(colon + 1) },
+    { from: sourceOf('user'), read: colonIndex < 0 ? undefined : () => userOption.slice(colonIndex + 1) },
     { from: sourceOf('password'), read: password === undefined ? undefined : () => password },
     { from: sourceOf('passwordFile'), read: readFromFile },
   ].filter(({ read }) => read !== undefined);

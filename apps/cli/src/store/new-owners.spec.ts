@@ -1,4 +1,4 @@
-import { notPostQuantumWarning, labelFromFileName } from './new-owners.ts';
+import { buildNotPostQuantumWarning, labelFromFileName } from './new-owners.ts';
 
 describe('labelFromFileName', () => {
   it.each([
@@ -13,11 +13,11 @@ describe('labelFromFileName', () => {
   });
 });
 
-describe('notPostQuantumWarning', () => {
+describe('buildNotPostQuantumWarning', () => {
   it('names the owners whose keys are not post-quantum', () => {
-    expect(notPostQuantumWarning([{ label: 'a', postQuantum: true }])).toBeUndefined();
+    expect(buildNotPostQuantumWarning([{ label: 'a', postQuantum: true }])).toBeUndefined();
     expect(
-      notPostQuantumWarning([
+      buildNotPostQuantumWarning([
         { label: 'a', postQuantum: true },
         { label: 'b', postQuantum: false },
       ]),

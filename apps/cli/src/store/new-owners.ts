@@ -124,7 +124,7 @@ export async function createOwnerKeyFile(
 }
 
 /** Returns a warning if any of the owners has a key that is not post-quantum. */
-export function notPostQuantumWarning(
+export function buildNotPostQuantumWarning(
   owners: readonly Pick<CreatedOwner, 'label' | 'postQuantum'>[],
 ): string | undefined {
   const classicalOwnerLabels = owners.filter(({ postQuantum }) => !postQuantum).map(({ label }) => label);

@@ -1,7 +1,7 @@
 import { describeError } from '@etcd-kloset/errors';
 import { requireRequestedLocksEnforced, testLockEnforcement } from '@etcd-kloset/kloset';
 import { isStorageError, type LockReport, type LockTerms, type Storage } from '@etcd-kloset/storage';
-import { plural } from '../output/format.ts';
+import { formatCountWithNoun } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
 
 /** Describes the storage's object locks in `--json` output. Null if the storage has no locks. */
@@ -70,13 +70,13 @@ async function inspectObjectLocks(
 export function formatLocks(locks: LocksDocument): string {
   if (locks === null) return 'none: this storage has no object locks';
   const { asked: requestedLock, byDefault: bucketDefaultLock, enforced, enabled, versioned, reason } = locks;
-  const versions = versioned ? 'older versions are kept' : 'no older versions are kept';
-  if (enforced === false) return `none: ${reason ?? 'not enforced'}; ${versions}`;
+  const versioningText = versioned ? 'older versions are kept' : 'no older versions are kept';
+  if (enforced === false) return `none: ${reason ?? 'not enforced'}; ${versioningText}`;
   if (enforced === null && !enabled) return `unknown: ${reason ?? 'could not be tested'}`;
-  const terms = requestedLock ?? bucketDefaultLock;
+  const effectiveLockTerms = requestedLock ?? bucketDefaultLock;
   const lockText =
-    terms === null
+    effectiveLockTerms === null
       ? 'nothing is locked unless the store URL requests it (lock=compliance:30d)'
-      : `new objects are locked for ${plural(terms.days, 'day')} in ${terms.mode} mode, as set by the ${requestedLock === null ? 'bucket' : 'store URL'}`;
-  return `${enforced === true ? 'enforced (tested)' : 'enabled, but could not be tested'}; ${lockText}; ${versions}`;
+      : `new objects are locked for ${formatCountWithNoun(effectiveLockTerms.days, 'day')} in ${effectiveLockTerms.mode} mode, as set by the ${requestedLock === null ? 'bucket' : 'store URL'}`;
+  return `${enforced === true ? 'enforced (tested)' : 'enabled, but could not be tested'}; ${lockText}; ${versioningText}`;
 }

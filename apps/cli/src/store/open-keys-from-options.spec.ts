@@ -1,5 +1,5 @@
 import { type Source } from '../options/resolve-options.ts';
-import { chooseKey, type GivenKeys, type KeyPurpose } from './open-keys-from-options.ts';
+import { chooseKeyRole, type GivenKeys, type KeyPurpose } from './open-keys-from-options.ts';
 
 const none: GivenKeys = {
   writerKeyFile: undefined,
@@ -12,10 +12,10 @@ const none: GivenKeys = {
 function chosen(typed: Partial<GivenKeys>, environment: Partial<GivenKeys>, need: KeyPurpose) {
   const sourceOf = (option: keyof GivenKeys): Source =>
     option in typed ? 'command line' : option in environment ? 'environment' : 'default';
-  return chooseKey({ ...none, ...environment, ...typed }, sourceOf, need);
+  return chooseKeyRole({ ...none, ...environment, ...typed }, sourceOf, need);
 }
 
-describe('chooseKey', () => {
+describe('chooseKeyRole', () => {
   const writer = { writerKeyFile: 'w' };
   const maintenanceOptions = { keeperKeyFile: 'k' };
   const owner = { identityFile: ['i'] };

@@ -49,7 +49,7 @@ const MISSING_KEY_ADVICE: Readonly<Record<KeyPurpose, string>> = {
  * environment, and among those the least privileged sufficient key wins. If none is sufficient, one is still
  * returned, so that its error can say which key is needed.
  */
-export function chooseKey(
+export function chooseKeyRole(
   givenKeys: GivenKeys,
   sourceOf: (option: keyof GivenKeys) => Source,
   keyPurpose: KeyPurpose,
@@ -100,7 +100,7 @@ export function prefetchKeyFiles(
   { given, sourceOf, signal }: KeyContext,
   onRecovered: Store['onRecovered'],
 ): KeyContext['keyFiles'] {
-  if (chooseKey(given, sourceOf, keyPurpose) !== 'owner') return undefined;
+  if (chooseKeyRole(given, sourceOf, keyPurpose) !== 'owner') return undefined;
   const keyFiles = readKeyFiles(storage, signal, onRecovered);
   // Prevent an unhandled rejection: if opening the store fails, nothing awaits this promise.
   keyFiles.catch(() => undefined);
@@ -125,7 +125,7 @@ export async function openGivenKeyIfAny(
   keyContext: KeyContext,
 ): Promise<KeyRing | undefined> {
   requireStoreId(store, keyContext.given.storeId);
-  const role = chooseKey(keyContext.given, keyContext.sourceOf, keyPurpose);
+  const role = chooseKeyRole(keyContext.given, keyContext.sourceOf, keyPurpose);
   switch (role) {
     case 'writer':
     case 'keeper': {
@@ -137,7 +137,7 @@ export async function openGivenKeyIfAny(
       return ring;
     }
     case 'owner':
-      return createOwnerRing(await openOwnerBundle(store, keyContext, keyPurpose === 'read'));
+      return createOwnerRing(await openMasterKeysAsOwner(store, keyContext, keyPurpose === 'read'));
     case undefined:
       return undefined;
   }
@@ -149,7 +149,7 @@ export async function openGivenKeyIfAny(
  * @param isReadOnlyCommand see {@link verifyStoreIdentity}
  * @throws KlosetStoreError `key.*`; CliError `store.changed`
  */
-export async function openOwnerBundle(
+export async function openMasterKeysAsOwner(
   store: Store,
   keyContext: KeyContext<GivenOwnerKeys>,
   isReadOnlyCommand = false,

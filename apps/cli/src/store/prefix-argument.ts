@@ -11,14 +11,14 @@ interface PrefixInvocation {
  * Parses the PREFIX argument that selects one tenant's keys. Without `--prefix`, `/tenant-a` always means the
  * folder `/tenant-a/`, so that it never matches `/tenant-ab`.
  *
- * @param at the index of PREFIX among the arguments
+ * @param argumentIndex the index of PREFIX among the arguments
  * @throws UsageError
  */
 export function parsePrefixArgument(
   { arguments: words, options }: PrefixInvocation,
-  at = 0,
+  argumentIndex = 0,
 ): Uint8Array | undefined {
-  const prefixArgument = words[at];
+  const prefixArgument = words[argumentIndex];
   if (prefixArgument === undefined) {
     if (options.prefix === true)
       throw new UsageError('--prefix needs a PREFIX argument.', 'Give one, such as /tenant-a/.');

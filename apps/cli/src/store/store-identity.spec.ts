@@ -16,23 +16,29 @@ describe('known stores', () => {
     await known().add('file:///a%20b', ONE);
     await known().add('file:///a%20b', TWO);
     await known().add('file:///a%20b', ONE);
-    expect(await known().at('file:///a%20b')).toEqual([ONE, TWO]);
-    expect(await known().at('file:///a')).toEqual([]);
+    expect(await known().listIdsSeenAt('file:///a%20b')).toEqual([ONE, TWO]);
+    expect(await known().listIdsSeenAt('file:///a')).toEqual([]);
   });
 
   it('ignores S3 URL parameters that do not affect the location', async () => {
     const address = 's3://bucket/etcd?endpoint=https%3A%2F%2Fs3.example.com';
     await known().add(address, ONE);
-    expect(await known().at(`${address}&region=eu-1&chunk-class=GLACIER&lock=compliance%3A30d`)).toEqual([
-      ONE,
-    ]);
-    expect(await known().at('s3://bucket/etcd?endpoint=https%3A%2F%2Fs3.example.org')).toEqual([]);
-    expect(await known().at('s3://bucket/other?endpoint=https%3A%2F%2Fs3.example.com')).toEqual([]);
+    expect(
+      await known().listIdsSeenAt(`${address}&region=eu-1&chunk-class=GLACIER&lock=compliance%3A30d`),
+    ).toEqual([ONE]);
+    expect(await known().listIdsSeenAt('s3://bucket/etcd?endpoint=https%3A%2F%2Fs3.example.org')).toEqual([]);
+    expect(await known().listIdsSeenAt('s3://bucket/other?endpoint=https%3A%2F%2Fs3.example.com')).toEqual(
+      [],
+    );
   });
 
   it('distinguishes S3 servers that are set through the environment', async () => {
     await known({ AWS_ENDPOINT_URL: 'https://one.example.com' }).add('s3://bucket', ONE);
-    expect(await known({ AWS_ENDPOINT_URL: 'https://one.example.com' }).at('s3://bucket')).toEqual([ONE]);
-    expect(await known({ AWS_ENDPOINT_URL_S3: 'https://two.example.com' }).at('s3://bucket')).toEqual([]);
+    expect(await known({ AWS_ENDPOINT_URL: 'https://one.example.com' }).listIdsSeenAt('s3://bucket')).toEqual(
+      [ONE],
+    );
+    expect(
+      await known({ AWS_ENDPOINT_URL_S3: 'https://two.example.com' }).listIdsSeenAt('s3://bucket'),
+    ).toEqual([]);
   });
 });

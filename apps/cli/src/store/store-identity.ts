@@ -40,7 +40,8 @@ export function buildStoreOpeningOptions(
 ): Pick<OpenStoreOptions, 'warn' | 'expectedIds'> {
   return {
     warn: report.warn,
-    expectedIds: async () => (storeId === undefined ? openKnownStores(environment).at(url) : [storeId]),
+    expectedIds: async () =>
+      storeId === undefined ? openKnownStores(environment).listIdsSeenAt(url) : [storeId],
   };
 }
 
@@ -77,7 +78,7 @@ export async function verifyStoreIdentity(store: Store, expected: Expected): Pro
   requireStoreId(store, storeId);
   const trustAdvice = `If you trust this store, run the command again and add ${storeIdOption} ${id}`;
   const knownStores = openKnownStores(environment);
-  const knownIds = await knownStores.at(storage.url);
+  const knownIds = await knownStores.listIdsSeenAt(storage.url);
   if (storeId === undefined && knownIds.length > 0 && !knownIds.includes(id)) {
     const sentence = `the store in ${storage.url} has changed: its id is ${id}, and was ${knownIds.at(-1)!}`;
     if (!isReadOnlyCommand) {
@@ -135,7 +136,7 @@ const LOCATION_PARAMETERS = ['endpoint', 'profile'] as const;
  */
 interface KnownStores {
   /** Returns the ids seen at this URL, oldest first. */
-  at(address: string): Promise<readonly string[]>;
+  listIdsSeenAt(address: string): Promise<readonly string[]>;
   /** Does nothing if the file cannot be written, because that must not fail a backup. */
   add(address: string, id: string): Promise<void>;
 }
@@ -153,7 +154,7 @@ export function openKnownStores(environment: Environment): KnownStores {
     });
   };
   return {
-    at: findIdsAtAddress,
+    listIdsSeenAt: findIdsAtAddress,
     async add(address, id) {
       if (file === undefined || (await findIdsAtAddress(address)).includes(id)) return;
       try {

@@ -119,7 +119,7 @@ export function createThawingReader(
     }
     const planRetrieval = async (): Promise<ThawPlan> => planThaw(cluster, await chunks(), { signal });
     const exitCode = await thawIfNeeded(
-      { ...thawSubject, storage: cluster.store.storage, plan: planRetrieval },
+      { ...thawSubject, storage: cluster.store.storage, planRetrieval },
       invocation,
     );
     if (exitCode !== undefined) throw new EarlyExit(exitCode);

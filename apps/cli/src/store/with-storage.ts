@@ -83,8 +83,8 @@ export function formatServerCapabilities({ endpoint, comparesBy }: NonNullable<S
     'sha-256': 'verifies uploads with SHA-256',
     md5: "verifies uploads with MD5; downloads are verified against the store's digests",
   };
-  const words = [endpoint, comparesBy && checksumDescription[comparesBy]].filter(
+  const descriptionParts = [endpoint, comparesBy && checksumDescription[comparesBy]].filter(
     (word) => word !== null && word !== undefined,
   );
-  return words.join('; ');
+  return descriptionParts.join('; ');
 }

@@ -13,7 +13,7 @@ import { type Report } from '../output/report.ts';
 import { resolveCacheFolder, resolveRemoteCacheFolder, type CacheOptions } from './cache-folder.ts';
 import { buildStoreOpeningOptions, addToKnownStores, requireStoreId } from './store-identity.ts';
 import {
-  chooseKey,
+  chooseKeyRole,
   openGivenKey,
   prefetchKeyFiles,
   type GivenKeys,
@@ -43,7 +43,7 @@ export async function withStore<T>(
 ): Promise<T> {
   const { options, sourceOf, environment, report, signal } = invocation;
   return withStorage(options.store, buildStorageOptions(invocation), async (storage) => {
-    const onRecovered = keyPurpose === 'backup' ? undefined : warnOncePerRecoveredObject(report);
+    const onRecovered = keyPurpose === 'backup' ? undefined : createRecoveredObjectWarner(report);
     const keyContext: KeyContext = { given: options, sourceOf, environment, report, signal };
     const keyFiles = prefetchKeyFiles(storage, keyPurpose, keyContext, onRecovered);
     const store = await openStoreWithCache(storage, invocation, onRecovered);
@@ -63,7 +63,7 @@ export async function withStorePromiseForBackup<T>(
   work: (store: Store | Promise<Store>, ring: KeyRing) => Promise<T>,
 ): Promise<T> {
   const { options, sourceOf, environment, report } = invocation;
-  if (chooseKey(options, sourceOf, 'backup') !== 'writer') return withStore(invocation, 'backup', work);
+  if (chooseKeyRole(options, sourceOf, 'backup') !== 'writer') return withStore(invocation, 'backup', work);
   const file = options.writerKeyFile!;
   const ring = await readCredentialRing(file, 'writer', report.warn);
   return withStoragePromise(options.store, buildStorageOptions(invocation), (opening) => {
@@ -101,13 +101,13 @@ function openStoreWithCache(
 }
 
 /** Returns a callback that warns once per object when an older version of the object is used. */
-export function warnOncePerRecoveredObject(report: Report): (recoveredObject: RecoveredObject) => void {
+export function createRecoveredObjectWarner(report: Report): (recoveredObject: RecoveredObject) => void {
   const reportedNames = new Set<string>();
-  return ({ name, was, version, modified }) => {
+  return ({ name, was: damageKind, version, modified }) => {
     if (reportedNames.has(name)) return;
     reportedNames.add(name);
     report.warn(
-      `${name} was ${was}, so its intact version ${version} from ${modified.toISOString()} is used. Run \`etcd-kloset check\` for advice.`,
+      `${name} was ${damageKind}, so its intact version ${version} from ${modified.toISOString()} is used. Run \`etcd-kloset check\` for advice.`,
     );
   };
 }

@@ -21,12 +21,12 @@ export async function startCountingProxy(target: string, root: string): Promise<
   const server = http.createServer((request, response) => {
     requests.push(describeRequest(request, root));
     const { method, url, headers } = request;
-    const onward = http.request({ hostname, port, method, path: url, headers }, (answer) => {
+    const upstreamRequest = http.request({ hostname, port, method, path: url, headers }, (answer) => {
       response.writeHead(answer.statusCode!, answer.headers);
       answer.on('error', (error) => response.destroy(error)).pipe(response);
     });
-    onward.on('error', (error) => response.destroy(error));
-    request.pipe(onward);
+    upstreamRequest.on('error', (error) => response.destroy(error));
+    request.pipe(upstreamRequest);
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');

@@ -32,10 +32,16 @@ const WORD = /(?:\$'(?:[^'\\]|\\.)*'|'[^']*'|"[^"]*"|\\.|[^\s'"\\])+/g;
 const END_OF_COMMAND = /^(?:[|&;<>#]|\d>|\()/;
 
 export function findCommands(text: string): PrintedCommand[] {
-  const joined = text.replaceAll(/\\\n\s*/g, ' ');
+  const textWithoutContinuations = text.replaceAll(/\\\n\s*/g, ' ');
   return [
-    ...Array.from(joined.matchAll(MENTION), ([, line]) => ({ words: splitWords(line!), isMention: true })),
-    ...Array.from(joined.matchAll(COMMAND), ([, line]) => ({ words: splitWords(line!), isMention: false })),
+    ...Array.from(textWithoutContinuations.matchAll(MENTION), ([, line]) => ({
+      words: splitWords(line!),
+      isMention: true,
+    })),
+    ...Array.from(textWithoutContinuations.matchAll(COMMAND), ([, line]) => ({
+      words: splitWords(line!),
+      isMention: false,
+    })),
   ];
 }
 
@@ -105,7 +111,7 @@ async function parseCommand(
 ): Promise<void> {
   const isPartial = isMention || words.some((word) => word.includes(UNKNOWN_TEXT) || word.startsWith('$'));
   if (isPartial && words[0]! in commandGroups && (words[1] ?? UNKNOWN_TEXT).includes(UNKNOWN_TEXT)) return;
-  const check = (
+  const validateParsedCommand = (
     definition: CommandDefinition,
     parsed: Command,
     positional: readonly string[],
@@ -118,7 +124,7 @@ async function parseCommand(
     return Promise.resolve();
   };
   const output = { writeOut: () => undefined, writeErr: () => undefined, columns: 120 };
-  const program = buildProgram(check, output, words);
+  const program = buildProgram(validateParsedCommand, output, words);
   try {
     await program.parseAsync(normalizeBooleanFlags(words, listBooleanFlags(allCommands)), { from: 'user' });
   } catch (error) {

@@ -22,8 +22,8 @@ export interface Program {
   readonly folder: string;
   run(words: readonly string[], options?: RunOptions): Promise<CommandResult>;
   /** Runs the command with `--json`, expects it to succeed, and returns the parsed document. */
-  json<Document>(words: readonly string[], options?: RunOptions): Promise<Document>;
-  remove(): void;
+  runAndParseJson<Document>(words: readonly string[], options?: RunOptions): Promise<Document>;
+  removeTemporaryBuild(): void;
 }
 
 /**
@@ -31,29 +31,32 @@ export interface Program {
  * watches or signals them.
  */
 export async function buildProgram(): Promise<Program> {
-  const built = process.env['ETCD_KLOSET_PROGRAM_UNDER_TEST'];
-  const folder = built ?? (await buildProgramForThisRun());
+  const prebuiltFolder = process.env['ETCD_KLOSET_PROGRAM_UNDER_TEST'];
+  const folder = prebuiltFolder ?? (await buildProgramForThisRun());
   const run: Program['run'] = async (words, options = {}) => {
     const { cwd, env, onStart, onStderr } = options;
-    const isWatched = onStart !== undefined || onStderr !== undefined;
-    const here =
-      isWatched || built === undefined ? undefined : runInProcess(folder, words, buildEnvironment(env), cwd);
+    const needsOwnProcess = onStart !== undefined || onStderr !== undefined;
+    const inProcessRun =
+      needsOwnProcess || prebuiltFolder === undefined
+        ? undefined
+        : runInProcess(folder, words, buildEnvironment(env), cwd);
     const program = path.join(folder, 'etcd-kloset.js');
     return requireValidSuggestions(
       words,
-      await (here ?? runProcess(process.execPath, [program, ...words], options)),
+      await (inProcessRun ?? runProcess(process.execPath, [program, ...words], options)),
     );
   };
   return {
     folder,
     run,
-    async json<Document>(words: readonly string[], options: RunOptions = {}): Promise<Document> {
-      const ended = await run([...words, '--json'], options);
-      if (ended.code !== 0) throw new Error(`${words.join(' ')} ended with ${ended.code}: ${ended.stderr}`);
-      return JSON.parse(ended.stdout) as Document;
+    async runAndParseJson<Document>(words: readonly string[], options: RunOptions = {}): Promise<Document> {
+      const commandResult = await run([...words, '--json'], options);
+      if (commandResult.code !== 0)
+        throw new Error(`${words.join(' ')} ended with ${commandResult.code}: ${commandResult.stderr}`);
+      return JSON.parse(commandResult.stdout) as Document;
     },
-    remove: () => {
-      if (built === undefined) rmSync(folder, { recursive: true, force: true });
+    removeTemporaryBuild: () => {
+      if (prebuiltFolder === undefined) rmSync(folder, { recursive: true, force: true });
     },
   };
 }

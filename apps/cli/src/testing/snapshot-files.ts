@@ -1,6 +1,6 @@
 import { copyFile } from 'node:fs/promises';
 import path from 'node:path';
-import { EtcdCluster, fillKube, sharedFixture } from '@etcd-kloset/testing';
+import { EtcdCluster, fillEtcdWithKubeObjects, sharedFixture } from '@etcd-kloset/testing';
 
 export interface SnapshotFiles {
   /** A few keys, so few that bbolt stores the `key` bucket inline. */
@@ -10,10 +10,11 @@ export interface SnapshotFiles {
 }
 
 /** Copies two snapshot files, saved from a real etcd, into a folder. */
-export async function saveSnapshotFiles(folder: string): Promise<SnapshotFiles> {
-  const made = await sharedFixture('snapshot-files', createSnapshotFiles);
+export async function copySnapshotFixtures(folder: string): Promise<SnapshotFiles> {
+  const fixtureFolder = await sharedFixture('snapshot-files', createSnapshotFiles);
   const files = { tiny: path.join(folder, 'tiny.db'), kubernetes: path.join(folder, 'kubernetes.db') };
-  for (const file of Object.values(files)) await copyFile(path.join(made, path.basename(file)), file);
+  for (const file of Object.values(files))
+    await copyFile(path.join(fixtureFolder, path.basename(file)), file);
   return files;
 }
 
@@ -22,13 +23,13 @@ async function createSnapshotFiles(folder: string): Promise<void> {
   const save = (name: string): Promise<unknown> =>
     cluster.etcdctl(['snapshot', 'save', path.join(folder, name)], { member: 0 });
   try {
-    const client = await cluster.client();
+    const client = await cluster.createClient();
     await client.put('app/a', '1');
     await client.put('app/a', '2');
     await client.put('gone', 'x');
     await client.delete('gone');
     await save('tiny.db');
-    await fillKube(client, { scale: 0.01, encryptSecrets: true });
+    await fillEtcdWithKubeObjects(client, { scale: 0.01, encryptSecrets: true });
     await save('kubernetes.db');
   } finally {
     await cluster.stop();

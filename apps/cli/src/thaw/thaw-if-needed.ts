@@ -6,7 +6,7 @@ import {
   getDefaultPriceList,
   parsePriceList,
   type PriceList,
-  thaw,
+  requestThawForPlan,
   THAW_TIERS,
   type ThawPlan,
   waitUntilThawed,
@@ -15,8 +15,8 @@ import { assessColdStorage } from '@etcd-kloset/restore-plan';
 import { type Storage, type ThawParameters } from '@etcd-kloset/storage';
 import { type ExitCode, type Invocation } from '../commands/command.ts';
 import { type thawOptions } from '../options/thaw-options.ts';
-import { plural } from '../output/format.ts';
-import { shellCommand } from '../output/shell-command.ts';
+import { formatCountWithNoun } from '../output/format.ts';
+import { formatShellCommand } from '../output/shell-command.ts';
 import { UsageError } from '../usage-error.ts';
 import { PROGRAM } from '../version.ts';
 import { type PlannedThaw, toThawDocument, formatThawPlan } from './thaw-text.ts';
@@ -35,7 +35,7 @@ type ThawInvocation = Pick<
 export interface ThawRequest {
   readonly storage: Storage;
   /** Determines which of the chunks are currently in cold storage. */
-  readonly plan: () => Promise<ThawPlan>;
+  readonly planRetrieval: () => Promise<ThawPlan>;
   /** Fields that precede the plan in the `--json` output. */
   readonly document: object;
   /** The subject of the sentence "… needs N chunks". */
@@ -43,7 +43,7 @@ export interface ThawRequest {
   /**
    * Retrieve the remaining chunks even if some are missing, because each is useful by itself. Default: false.
    */
-  readonly inParts?: boolean;
+  readonly allowsMissingChunks?: boolean;
 }
 
 /**
@@ -66,8 +66,8 @@ export async function thawIfNeeded(
     plan,
     ready: isThawComplete(plan),
     estimates: THAW_TIERS.map((tier) => estimateThaw(plan, { tier, days }, prices)),
-    asked: undefined,
-    next: undefined,
+    requestedRetrieval: undefined,
+    nextCommand: undefined,
     ...extraFields,
   });
   const printResult = (result: PlannedThaw): void => {
@@ -78,12 +78,12 @@ export async function thawIfNeeded(
     );
   };
 
-  const initialPlan = await request.plan();
+  const initialPlan = await request.planRetrieval();
   if (options.thawPlan === true) {
     printResult(
       buildPlanResult(
         initialPlan,
-        isThawComplete(initialPlan) ? {} : { next: buildRerunCommand(invocation, initialPlan) },
+        isThawComplete(initialPlan) ? {} : { nextCommand: buildRerunCommand(invocation, initialPlan) },
       ),
     );
     return 0;
@@ -95,28 +95,32 @@ export async function thawIfNeeded(
       for (const warning of warnings) report.warn(`${warning}; --thaw standard extends them`);
       return undefined;
     }
-    printResult(buildPlanResult(initialPlan, { next: buildRerunCommand(invocation, initialPlan) }));
+    printResult(buildPlanResult(initialPlan, { nextCommand: buildRerunCommand(invocation, initialPlan) }));
     return FROZEN_EXIT;
   }
   const parameters: ThawParameters = { tier: options.thaw, days };
-  const retrievalPlan = request.inParts === true ? { ...initialPlan, absent: [] } : initialPlan;
-  const thawResult = await thaw(storage, retrievalPlan, parameters, { signal });
+  const retrievalPlan = request.allowsMissingChunks === true ? { ...initialPlan, absent: [] } : initialPlan;
+  const thawResult = await requestThawForPlan(storage, retrievalPlan, parameters, { signal });
   if (thawResult.asked + thawResult.readable > 0) {
-    const durationPhrase = storage.cold?.staysThawed === true ? 'permanently' : `for ${plural(days, 'day')}`;
+    const durationPhrase =
+      storage.cold?.staysThawed === true ? 'permanently' : `for ${formatCountWithNoun(days, 'day')}`;
     report.note(
-      `requested retrieval of ${plural(thawResult.asked, 'chunk')}, ${options.thaw}, ${durationPhrase}`,
+      `requested retrieval of ${formatCountWithNoun(thawResult.asked, 'chunk')}, ${options.thaw}, ${durationPhrase}`,
     );
   }
-  const updatedPlan = await request.plan();
+  const updatedPlan = await request.planRetrieval();
   if (isThawComplete(updatedPlan)) return undefined;
   if (options.thawWait !== true) {
     printResult(
-      buildPlanResult(updatedPlan, { asked: thawResult, next: buildRerunCommand(invocation, updatedPlan) }),
+      buildPlanResult(updatedPlan, {
+        requestedRetrieval: thawResult,
+        nextCommand: buildRerunCommand(invocation, updatedPlan),
+      }),
     );
     return FROZEN_EXIT;
   }
   report.note(
-    `waiting for the retrieval of ${plural(updatedPlan.thawing.objects + updatedPlan.frozen.objects, 'chunk')}; you can interrupt this command and run it again later`,
+    `waiting for the retrieval of ${formatCountWithNoun(updatedPlan.thawing.objects + updatedPlan.frozen.objects, 'chunk')}; you can interrupt this command and run it again later`,
   );
   await waitUntilThawed(storage, updatedPlan, parameters, { signal, progress: report.progress });
   return undefined;
@@ -148,7 +152,7 @@ function buildRerunCommand({ words, options }: ThawInvocation, { frozen }: ThawP
   const needsThawOption = frozen.objects > 0 && options.thaw === undefined;
   // Options must come before `--`.
   const endOfOptionsIndex = keptWords.includes('--') ? keptWords.indexOf('--') : keptWords.length;
-  return shellCommand([
+  return formatShellCommand([
     PROGRAM,
     ...keptWords.toSpliced(endOfOptionsIndex, 0, ...(needsThawOption ? ['--thaw', 'standard'] : [])),
   ]);

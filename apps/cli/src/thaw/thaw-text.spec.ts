@@ -27,8 +27,8 @@ const planned = {
   estimates: (['expedited', 'standard', 'bulk'] as const).map((tier) =>
     estimateThaw(plan, { tier, days: 3 }, AWS_LIST),
   ),
-  asked: undefined,
-  next: 'etcd-kloset restore latest --thaw standard',
+  requestedRetrieval: undefined,
+  nextCommand: 'etcd-kloset restore latest --thaw standard',
 };
 
 describe('the retrieval plan', () => {
@@ -45,7 +45,7 @@ describe('the retrieval plan', () => {
   });
 
   it('omits the tiers once a retrieval was requested', () => {
-    const text = formatThawPlan({ ...planned, asked: { asked: 5, underWay: 1, readable: 2 } });
+    const text = formatThawPlan({ ...planned, requestedRetrieval: { asked: 5, underWay: 1, readable: 2 } });
     expect(text).toContain(
       'Requested retrieval of 5 chunks; 1 already in progress; 2 retrieved copies were extended.',
     );
@@ -56,7 +56,7 @@ describe('the retrieval plan', () => {
 
   it('is complete in JSON', () => {
     const document = toThawDocument(planned);
-    expect(document).toMatchObject({ ready: false, days: 3, asked: null, next: planned.next });
+    expect(document).toMatchObject({ ready: false, days: 3, asked: null, next: planned.nextCommand });
     expect(document.tiers[1]).toMatchObject({
       tier: 'standard',
       possible: true,

@@ -5,7 +5,7 @@ import {
   type ThawPlan,
   type UsualTime,
 } from '@etcd-kloset/restore';
-import { formatBytes, formatCount, formatTime, plural } from '../output/format.ts';
+import { formatBytes, formatCount, formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatFields, formatTable } from '../output/table.ts';
 
 /** A retrieval plan in `--json` output. Times are in milliseconds, and sizes in bytes. */
@@ -36,11 +36,17 @@ export interface PlannedThaw {
   readonly plan: ThawPlan;
   readonly ready: boolean;
   readonly estimates: readonly ThawEstimate[];
-  readonly asked: AskedThaw | undefined;
-  readonly next: string | undefined;
+  readonly requestedRetrieval: AskedThaw | undefined;
+  readonly nextCommand: string | undefined;
 }
 
-export function toThawDocument({ plan, ready, estimates, asked, next }: PlannedThaw): ThawDocument {
+export function toThawDocument({
+  plan,
+  ready,
+  estimates,
+  requestedRetrieval,
+  nextCommand,
+}: PlannedThaw): ThawDocument {
   const { hot, frozen, thawing, thawed, absent } = plan;
   return {
     ready,
@@ -50,25 +56,32 @@ export function toThawDocument({ plan, ready, estimates, asked, next }: PlannedT
     thawed: { objects: thawed.objects, bytes: thawed.bytes, until: thawed.until?.toISOString() ?? null },
     absent,
     days: estimates[0]!.days,
-    tiers: estimates.map(({ tier, refusedBy, requests, bytes, usual, cost }) => ({
+    tiers: estimates.map(({ tier, refusedBy, requests, bytes, usual: usualDuration, cost }) => ({
       tier,
       possible: refusedBy.length === 0,
       requests,
       bytes,
-      usualMs: usual === undefined ? null : { least: usual.leastMs, most: usual.mostMs },
+      usualMs:
+        usualDuration === undefined ? null : { least: usualDuration.leastMs, most: usualDuration.mostMs },
       cost: cost ?? null,
     })),
-    asked: asked ?? null,
-    next: next ?? null,
+    asked: requestedRetrieval ?? null,
+    next: nextCommand ?? null,
   };
 }
 
 /** Formats a retrieval plan: the state of the chunks, the available tiers, and the command to run next. */
-export function formatThawPlan({ plan, ready, estimates, asked, next }: PlannedThaw): string {
+export function formatThawPlan({
+  plan,
+  ready,
+  estimates,
+  requestedRetrieval,
+  nextCommand,
+}: PlannedThaw): string {
   const { hot, frozen, thawing, thawed, absent } = plan;
   const hasChunksToRequest = estimates.some(({ requests }) => requests > 0);
   return [
-    `needs ${plural(sumChunksAndBytes(plan).objects, 'chunk')}, ${formatBytes(sumChunksAndBytes(plan).bytes)}, in ${plan.url}`,
+    `needs ${formatCountWithNoun(sumChunksAndBytes(plan).objects, 'chunk')}, ${formatBytes(sumChunksAndBytes(plan).bytes)}, in ${plan.url}`,
     formatFields([
       ['readable', formatChunkCountAndSize(hot)],
       [
@@ -81,16 +94,19 @@ export function formatThawPlan({ plan, ready, estimates, asked, next }: PlannedT
         formatChunkCountAndSize(frozen) &&
           `${formatChunkCountAndSize(frozen)} (${formatStorageClasses(plan)})`,
       ],
-      ['missing', absent.length === 0 ? undefined : plural(absent.length, 'chunk')],
+      ['missing', absent.length === 0 ? undefined : formatCountWithNoun(absent.length, 'chunk')],
     ]),
-    ...(hasChunksToRequest && asked === undefined
+    ...(hasChunksToRequest && requestedRetrieval === undefined
       ? ['', formatRetrievalTierTable(estimates), ...formatPriceSource(estimates)]
       : []),
     '',
-    ...(asked === undefined ? [] : [formatRequestedRetrieval(asked)]),
-    ...(next === undefined
+    ...(requestedRetrieval === undefined ? [] : [formatRequestedRetrieval(requestedRetrieval)]),
+    ...(nextCommand === undefined
       ? [ready ? 'All chunks are readable.' : '']
-      : [asked === undefined ? 'No retrieval was requested. Continue with:' : 'Continue with:', `  ${next}`]),
+      : [
+          requestedRetrieval === undefined ? 'No retrieval was requested. Continue with:' : 'Continue with:',
+          `  ${nextCommand}`,
+        ]),
   ]
     .filter((line, at, lines) => line !== '' || lines[at - 1] !== '')
     .join('\n')
@@ -106,7 +122,7 @@ function sumChunksAndBytes({ hot, frozen, thawing, thawed }: ThawPlan): Amount {
 }
 
 function formatChunkCountAndSize({ objects, bytes }: Amount): string | undefined {
-  return objects === 0 ? undefined : `${plural(objects, 'chunk')}, ${formatBytes(bytes)}`;
+  return objects === 0 ? undefined : `${formatCountWithNoun(objects, 'chunk')}, ${formatBytes(bytes)}`;
 }
 
 function formatExpiry(until: Date | undefined): string {
@@ -131,14 +147,14 @@ function formatRetrievalTierTable(estimates: readonly ThawEstimate[]): string {
       { title: 'estimated cost' },
     ],
     estimates.map((estimate) => {
-      const { tier, refusedBy, requests, bytes, usual, cost } = estimate;
+      const { tier, refusedBy, requests, bytes, usual: usualDuration, cost } = estimate;
       return refusedBy.length > 0
         ? [`  ${tier}`, '-', '-', `not for ${refusedBy.join(', ')}`, '-']
         : [
             `  ${tier}`,
             formatCount(requests),
             formatBytes(bytes),
-            formatRetrievalTime(usual),
+            formatRetrievalTime(usualDuration),
             cost === undefined ? 'unknown' : formatCost(cost.total, cost.currency),
           ];
     }),
@@ -167,16 +183,20 @@ function formatPriceSource(estimates: readonly ThawEstimate[]): string[] {
   if (cost === undefined) return ['No prices are known for this storage: see --thaw-prices.'];
   const { source, asOf } = cost.prices;
   return [
-    `Prices: ${source}, as of ${asOf}, for copies kept ${plural(estimates[0]!.days, 'day')}, excluding traffic, taxes and discounts.`,
+    `Prices: ${source}, as of ${asOf}, for copies kept ${formatCountWithNoun(estimates[0]!.days, 'day')}, excluding traffic, taxes and discounts.`,
     'Other regions have other prices: see --thaw-prices.',
   ];
 }
 
-function formatRequestedRetrieval({ asked, underWay, readable }: NonNullable<PlannedThaw['asked']>): string {
+function formatRequestedRetrieval({
+  asked: requestedCount,
+  underWay: inProgressCount,
+  readable: extendedCount,
+}: NonNullable<PlannedThaw['requestedRetrieval']>): string {
   return (
-    `Requested retrieval of ${plural(asked, 'chunk')}` +
-    (underWay > 0 ? `; ${formatCount(underWay)} already in progress` : '') +
-    (readable > 0 ? `; ${formatCount(readable)} retrieved copies were extended` : '') +
+    `Requested retrieval of ${formatCountWithNoun(requestedCount, 'chunk')}` +
+    (inProgressCount > 0 ? `; ${formatCount(inProgressCount)} already in progress` : '') +
+    (extendedCount > 0 ? `; ${formatCount(extendedCount)} retrieved copies were extended` : '') +
     '.'
   );
 }

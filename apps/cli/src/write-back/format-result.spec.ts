@@ -2,7 +2,11 @@ import { type KeyPair, type WriteOutcome } from '@etcd-kloset/inspect';
 import { formatInterruption } from './format-result.ts';
 
 describe('a write-back that was interrupted', () => {
-  const writes = ['a', 'b', 'c', 'd'].map((latin1): KeyPair => ({ latin1, then: undefined, now: undefined }));
+  const writes = ['a', 'b', 'c', 'd'].map((latin1): KeyPair => ({
+    latin1,
+    backupEntry: undefined,
+    liveEntry: undefined,
+  }));
   const after = (...outcomes: WriteOutcome[]): string =>
     formatInterruption(writes, new Map(outcomes.map((outcome, at) => [writes[at]!, outcome])), {
       goOn: 'GO ON',

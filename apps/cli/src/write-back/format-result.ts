@@ -11,7 +11,7 @@ import {
   type WriteBackPlan,
   type WriteOutcome,
 } from '@etcd-kloset/inspect';
-import { formatBytes, formatCount, formatTime, plural } from '../output/format.ts';
+import { formatBytes, formatCount, formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatFields, formatTable } from '../output/table.ts';
 
 /** The most keys that are listed. `--json` has all of them. */
@@ -20,14 +20,14 @@ const MAX_LINES = 50;
 const FIRST_LINES = 10;
 
 export interface WriteBackContext {
-  readonly then: KeyView;
-  readonly now: ClusterView;
+  readonly snapshotView: KeyView;
+  readonly liveView: ClusterView;
   readonly summary: SnapshotSummary;
   readonly plan: WriteBackPlan;
   /** Lease TTLs by id. Undefined if keys are restored without their leases. */
   readonly leases: ReadonlyMap<bigint, number> | undefined;
   /** The writes that are Kubernetes objects. */
-  readonly objects: readonly KeyPair[];
+  readonly kubernetesObjectWrites: readonly KeyPair[];
   readonly endpoints: readonly string[];
 }
 
@@ -36,27 +36,26 @@ export type Outcomes = ReadonlyMap<KeyPair, WriteOutcome>;
 interface WriteBackResult {
   readonly outcomes: Outcomes;
   readonly backup: SnapshotSummary;
-  readonly undo: string;
+  readonly undoCommand: string;
 }
 
 type Change = 'make' | 'overwrite' | 'delete';
 
-function classifyChange({ then, now }: KeyPair): Change {
-  if (then === undefined) return 'delete';
-  return now === undefined ? 'make' : 'overwrite';
+function classifyChange({ backupEntry, liveEntry }: KeyPair): Change {
+  if (backupEntry === undefined) return 'delete';
+  return liveEntry === undefined ? 'make' : 'overwrite';
 }
 
 /** Formats the plan that the user is asked to confirm. */
 export function formatPreview(writeBackContext: WriteBackContext): string {
+  const { snapshotView, liveView, summary, plan, kubernetesObjectWrites, endpoints } = writeBackContext;
   const {
-    then: snapshotView,
-    now: liveView,
-    summary,
-    plan,
-    objects: kubernetesObjectWrites,
-    endpoints,
-  } = writeBackContext;
-  const { writes, left: skippedPairs, skippedLeased, same: unchangedCount, changed } = plan;
+    writes,
+    left: skippedPairs,
+    skippedLeased,
+    same: unchangedCount,
+    changed: pairsChangedByOthers,
+  } = plan;
   // Destructive changes are listed first.
   const writesByChange = (['delete', 'overwrite', 'make'] as const).map(
     (change) => [change, writes.filter((pair) => classifyChange(pair) === change)] as const,
@@ -64,7 +63,7 @@ export function formatPreview(writeBackContext: WriteBackContext): string {
   const [deletedCount, overwrittenCount, createdCount] = writesByChange.map(([, pairs]) =>
     formatCount(pairs.length),
   );
-  const total = writes.length + changed.length + skippedPairs.length + skippedLeased.length;
+  const total = writes.length + pairsChangedByOthers.length + skippedPairs.length + skippedLeased.length;
   return [
     formatFields([
       [
@@ -89,7 +88,7 @@ export function formatPreview(writeBackContext: WriteBackContext): string {
             [
               ...writesByChange,
               ['skip', skippedLeased] as const,
-              ['skip', [...changed, ...skippedPairs]] as const,
+              ['skip', [...pairsChangedByOthers, ...skippedPairs]] as const,
             ].flatMap(([action, pairs]) =>
               formatKeyRows(
                 action === 'make' ? 'create' : action,
@@ -100,9 +99,9 @@ export function formatPreview(writeBackContext: WriteBackContext): string {
           ),
         ]),
     ...(total > MAX_LINES ? ['--dry-run --json lists all of them'] : []),
-    `${createdCount} to create, ${overwrittenCount} to overwrite, ${deletedCount} to delete; ${plural(unchangedCount, 'key')} unchanged`,
+    `${createdCount} to create, ${overwrittenCount} to overwrite, ${deletedCount} to delete; ${formatCountWithNoun(unchangedCount, 'key')} unchanged`,
     ...formatTotalSize(writes),
-    ...formatChangedByOthers(changed),
+    ...formatChangedByOthers(pairsChangedByOthers),
     ...formatSkippedKeyCounts(skippedPairs),
     ...formatSkippedLeased(skippedLeased),
     ...listLeaseNotes(writeBackContext),
@@ -110,20 +109,20 @@ export function formatPreview(writeBackContext: WriteBackContext): string {
     ...(kubernetesObjectWrites.length === 0
       ? []
       : [
-          `${plural(kubernetesObjectWrites.length, 'Kubernetes object')} will bypass the API server. ${STOP_API_SERVER_ADVICE}`,
+          `${formatCountWithNoun(kubernetesObjectWrites.length, 'Kubernetes object')} will bypass the API server. ${STOP_API_SERVER_ADVICE}`,
         ]),
   ].join('\n');
 }
 
 function formatTotalSize(writes: readonly KeyPair[]): string[] {
-  const bytes = writes.reduce((sum, { then }) => sum + (then?.valueSize ?? 0), 0);
+  const bytes = writes.reduce((sum, { backupEntry }) => sum + (backupEntry?.valueSize ?? 0), 0);
   return bytes === 0 ? [] : [`${formatBytes(bytes)} of values to write`];
 }
 
 function formatChangedByOthers(changed: readonly KeyPair[]): string[] {
   if (changed.length === 0) return [];
   return [
-    `${plural(changed.length, 'key')} changed by another client since this write-back began: without --resume, they are written too`,
+    `${formatCountWithNoun(changed.length, 'key')} changed by another client since this write-back began: without --resume, they are written too`,
   ];
 }
 
@@ -141,32 +140,34 @@ function formatKeyRows(action: string, pairs: readonly KeyPair[], maxRows: numbe
     .map((pair) => [
       action,
       formatKey(pair.latin1),
-      pair.then === undefined ? '-' : formatBytes(pair.then.valueSize),
-      formatLeaseId(pair.then?.lease ?? 0n) ?? '-',
+      pair.backupEntry === undefined ? '-' : formatBytes(pair.backupEntry.valueSize),
+      formatLeaseId(pair.backupEntry?.lease ?? 0n) ?? '-',
     ]);
   const omittedCount = pairs.length - rows.length;
-  return omittedCount === 0 ? rows : [...rows, [action, `… and ${plural(omittedCount, 'more key')}`, '', '']];
+  return omittedCount === 0
+    ? rows
+    : [...rows, [action, `… and ${formatCountWithNoun(omittedCount, 'more key')}`, '', '']];
 }
 
 function formatSkippedKeyCounts(skippedPairs: readonly KeyPair[]): string[] {
-  const newerKeyCount = skippedPairs.filter(({ then }) => then === undefined).length;
+  const newerKeyCount = skippedPairs.filter(({ backupEntry }) => backupEntry === undefined).length;
   const changedCount = skippedPairs.length - newerKeyCount;
   return [
     ...(changedCount === 0
       ? []
       : [
-          `${plural(changedCount, 'key')} with a different value than in the snapshot: --overwrite writes them`,
+          `${formatCountWithNoun(changedCount, 'key')} with a different value than in the snapshot: --overwrite writes them`,
         ]),
     ...(newerKeyCount === 0
       ? []
-      : [`${plural(newerKeyCount, 'key')} not in the snapshot: --delete-extra deletes them`]),
+      : [`${formatCountWithNoun(newerKeyCount, 'key')} not in the snapshot: --delete-extra deletes them`]),
   ];
 }
 
 function formatSkippedLeased(skippedPairs: readonly KeyPair[]): string[] {
   if (skippedPairs.length === 0) return [];
   return [
-    `${plural(skippedPairs.length, 'key')} with a lease skipped: a restored lock or service registration may belong to a client that no longer runs. Use --with-leases to restore the leases too, or --make-permanent to write keys that never expire`,
+    `${formatCountWithNoun(skippedPairs.length, 'key')} with a lease skipped: a restored lock or service registration may belong to a client that no longer runs. Use --with-leases to restore the leases too, or --make-permanent to write keys that never expire`,
   ];
 }
 
@@ -179,25 +180,27 @@ function formatKeysKeepingNewerLease(writes: readonly KeyPair[]): string[] {
 }
 
 function listLeaseNotes({ plan: { writes }, leases }: WriteBackContext): string[] {
-  const leasedWrites = writes.filter(({ then, now }) => (then?.lease ?? 0n) !== 0n && now === undefined);
+  const leasedWrites = writes.filter(
+    ({ backupEntry, liveEntry }) => (backupEntry?.lease ?? 0n) !== 0n && liveEntry === undefined,
+  );
   if (leasedWrites.length === 0) return [];
   if (leases === undefined) {
     return [
-      `${plural(leasedWrites.length, 'key')} had a lease and will be written without one: etcd never deletes such a key`,
+      `${formatCountWithNoun(leasedWrites.length, 'key')} had a lease and will be written without one: etcd never deletes such a key`,
     ];
   }
-  const ttls = leasedWrites.map(({ then }) => getLeaseTtl(then!.lease, leases));
+  const ttls = leasedWrites.map(({ backupEntry }) => getLeaseTtl(backupEntry!.lease, leases));
   const [minTtl, maxTtl] = [ttls.reduce((a, b) => Math.min(a, b)), ttls.reduce((a, b) => Math.max(a, b))];
-  const seconds = minTtl === maxTtl ? `${minTtl}` : `${minTtl} to ${maxTtl}`;
+  const ttlRangeText = minTtl === maxTtl ? `${minTtl}` : `${minTtl} to ${maxTtl}`;
   return [
-    `${plural(leasedWrites.length, 'key')} had a lease, which will be restored. If the lease has expired, it is recreated for ${seconds} seconds; unless a client renews it, etcd then deletes the key`,
+    `${formatCountWithNoun(leasedWrites.length, 'key')} had a lease, which will be restored. If the lease has expired, it is recreated for ${ttlRangeText} seconds; unless a client renews it, etcd then deletes the key`,
   ];
 }
 
 /** Formats the result of a completed write-back. */
 export function formatOutcome(
-  { now: liveView, plan, objects: kubernetesObjectWrites }: WriteBackContext,
-  { outcomes, backup, undo }: WriteBackResult,
+  { liveView, plan, kubernetesObjectWrites }: WriteBackContext,
+  { outcomes, backup, undoCommand }: WriteBackResult,
 ): string {
   const filterByOutcome = (requiredOutcome: WriteOutcome): KeyPair[] =>
     [...outcomes].filter(([, outcome]) => outcome === requiredOutcome).map(([pair]) => pair);
@@ -206,7 +209,7 @@ export function formatOutcome(
   const formatChangeCount = (change: Change): string =>
     formatCount(writtenPairs.filter((pair) => classifyChange(pair) === change).length);
   return [
-    `${plural(writtenPairs.length, 'key')} written into the cluster ${liveView.clusterId}: ${formatChangeCount('make')} created, ${formatChangeCount('overwrite')} overwritten, ${formatChangeCount('delete')} deleted`,
+    `${formatCountWithNoun(writtenPairs.length, 'key')} written into the cluster ${liveView.clusterId}: ${formatChangeCount('make')} created, ${formatChangeCount('overwrite')} overwritten, ${formatChangeCount('delete')} deleted`,
     ...formatSkippedLeased(plan.skippedLeased),
     ...formatKeyListWithAdvice(
       changedKeys,
@@ -224,7 +227,7 @@ export function formatOutcome(
           'Start the API server and the controllers for these objects again, and restart any that kept running.',
         ]),
     `Snapshot ${backup.id} has the state before this write-back. To undo:`,
-    `  ${undo}`,
+    `  ${undoCommand}`,
   ].join('\n');
 }
 
@@ -233,7 +236,7 @@ function formatKeyListWithAdvice(pairs: readonly KeyPair[], reason: string, advi
   const keys = pairs.slice(0, MAX_LINES).map(({ latin1 }) => `  ${formatKey(latin1)}`);
   const omittedCount = pairs.length - keys.length;
   return [
-    `${plural(pairs.length, 'key')} ${reason}:`,
+    `${formatCountWithNoun(pairs.length, 'key')} ${reason}:`,
     ...keys,
     ...(omittedCount === 0 ? [] : [`  and ${formatCount(omittedCount)} more`]),
     advice,
@@ -252,28 +255,31 @@ export function formatInterruption(
   const writtenCount = allOutcomes.filter((outcome) => outcome === 'written').length;
   const unknownCount = allOutcomes.filter((outcome) => outcome === 'not known').length;
   const unknownSuffix =
-    unknownCount === 0 ? '' : `; the outcome for ${plural(unknownCount, 'key')} is unknown`;
+    unknownCount === 0 ? '' : `; the outcome for ${formatCountWithNoun(unknownCount, 'key')} is unknown`;
   const undoHint = writtenCount + unknownCount === 0 ? [] : [`To undo:\n  ${undo}`];
   return [
-    `${formatCount(writtenCount)} of ${plural(writes.length, 'key')} were written${unknownSuffix}. To resume:\n  ${commandToResume}`,
+    `${formatCount(writtenCount)} of ${formatCountWithNoun(writes.length, 'key')} were written${unknownSuffix}. To resume:\n  ${commandToResume}`,
     ...undoHint,
   ].join('\n');
 }
 
 /** Returns the `--json` result. Fields may be added but never removed. */
-export function buildJsonResult({ then, now, summary, plan }: WriteBackContext, result?: WriteBackResult) {
+export function buildJsonResult(
+  { snapshotView, liveView, summary, plan }: WriteBackContext,
+  result?: WriteBackResult,
+) {
   return {
     snapshot: summary.id,
     cluster: summary.cluster,
-    revision: then.revision,
-    clusterId: now.clusterId,
+    revision: snapshotView.revision,
+    clusterId: liveView.clusterId,
     writes: plan.writes.map((pair) => ({
       ...toTextOrBase64Field('key', pair.latin1),
       change: classifyChange(pair),
-      ...(keepsLeaseAttachedSinceBackup(pair) && { keepsLease: formatLeaseId(pair.now!.lease) }),
+      ...(keepsLeaseAttachedSinceBackup(pair) && { keepsLease: formatLeaseId(pair.liveEntry!.lease) }),
       outcome: result?.outcomes.get(pair) ?? null,
     })),
-    left: plan.left.map(({ latin1, then: before }) => ({
+    left: plan.left.map(({ latin1, backupEntry: before }) => ({
       ...toTextOrBase64Field('key', latin1),
       wasThere: before !== undefined,
     })),
@@ -281,6 +287,6 @@ export function buildJsonResult({ then, now, summary, plan }: WriteBackContext, 
     same: plan.same,
     changed: plan.changed.map(({ latin1 }) => toTextOrBase64Field('key', latin1)),
     backup: result?.backup.id ?? null,
-    undo: result?.undo ?? null,
+    undo: result?.undoCommand ?? null,
   };
 }

@@ -4,8 +4,8 @@ import { CliError } from '../cli-error.ts';
 import { type Report } from '../output/report.ts';
 
 interface Compared {
-  readonly then: KeyView;
-  readonly now: ClusterView;
+  readonly snapshotView: KeyView;
+  readonly liveView: ClusterView;
   readonly summary: SnapshotSummary;
   readonly endpoints: readonly string[];
 }
@@ -25,7 +25,7 @@ interface ClusterCheckInvocation {
  * @throws CliError `write-back.other-cluster`
  */
 export async function requireSameCluster(
-  { then: snapshotView, now: liveView, summary, endpoints }: Compared,
+  { snapshotView, liveView, summary, endpoints }: Compared,
   { options, report }: ClusterCheckInvocation,
 ): Promise<void> {
   const { id, cluster, etcd } = summary;

@@ -3,7 +3,7 @@ import { type KeyPair, formatKey } from '@etcd-kloset/inspect';
 import { type Invocation } from '../commands/command.ts';
 import { writeBackOptions } from '../commands/write-back.ts';
 import { toFlagName } from '../options/option.ts';
-import { shellCommand } from '../output/shell-command.ts';
+import { formatShellCommand } from '../output/shell-command.ts';
 import { buildOwnerKeyArguments, buildStoreArguments } from '../store/open-keys-from-options.ts';
 import { PROGRAM } from '../version.ts';
 import { STOP_API_SERVER_ADVICE, type WriteBackContext } from './format-result.ts';
@@ -36,7 +36,7 @@ export function buildResumeCommand(
   { id, cluster }: SnapshotSummary,
   backup: SnapshotSummary,
 ): string {
-  return shellCommand([
+  return formatShellCommand([
     ...[PROGRAM, 'write-back', id, '--revision', String(revision), '--resume', backup.id],
     ...['--cluster', cluster],
     ...copyCommandLineOptionsExcept(words, ['cluster', 'revision', 'time', 'resume']),
@@ -63,7 +63,7 @@ export function buildUndoCommand(
     writes.length <= MAX_KEYS_IN_COMMAND &&
     !writes.some(({ latin1 }) => latin1.endsWith('/'));
   const keys = canListKeysIndividually ? writes.map(({ latin1 }) => formatKey(latin1)) : selectionArguments;
-  return shellCommand([
+  return formatShellCommand([
     PROGRAM,
     'write-back',
     backup.id,
@@ -82,8 +82,11 @@ function buildKeyArguments(keys: readonly string[]): readonly string[] {
   return keys.some((key) => key.startsWith('-')) ? ['--', ...keys] : keys;
 }
 
-/** Returns the options from the command line as they were typed, except those in `notKept`. */
-function copyCommandLineOptionsExcept(words: readonly string[], notKept: readonly OptionName[]): string[] {
+/** Returns the options from the command line as they were typed, except those in `excludedOptions`. */
+function copyCommandLineOptionsExcept(
+  words: readonly string[],
+  excludedOptions: readonly OptionName[],
+): string[] {
   const keptWords: string[] = [];
   const options = Object.entries(writeBackOptions) as [OptionName, (typeof writeBackOptions)[OptionName]][];
   for (let index = 0; index < words.length && words[index] !== '--'; index++) {
@@ -97,7 +100,7 @@ function copyCommandLineOptionsExcept(words: readonly string[], notKept: readonl
     if (matchingOption === undefined) continue;
     const [name, { kind }] = matchingOption;
     const isValueInNextArgument = kind !== 'flag' && !word.includes('=');
-    if (!notKept.includes(name))
+    if (!excludedOptions.includes(name))
       keptWords.push(word, ...(isValueInNextArgument ? words.slice(index + 1, index + 2) : []));
     if (isValueInNextArgument) index++;
   }
@@ -107,10 +110,10 @@ function copyCommandLineOptionsExcept(words: readonly string[], notKept: readonl
 /** Explains how to restore Kubernetes objects through the API server instead. */
 export function formatApiServerAdvice(
   { options, arguments: [, ...keyArguments] }: Pick<WriteBackInvocation, 'options' | 'arguments'>,
-  { then, summary: { id, cluster }, objects }: WriteBackContext,
+  { snapshotView, summary: { id, cluster }, kubernetesObjectWrites }: WriteBackContext,
 ): string {
-  const backedUpObjects = objects.filter(({ then }) => then !== undefined);
-  const newObjectCount = objects.length - backedUpObjects.length;
+  const backedUpObjects = kubernetesObjectWrites.filter(({ backupEntry }) => backupEntry !== undefined);
+  const newObjectCount = kubernetesObjectWrites.length - backedUpObjects.length;
   const canListKeysIndividually = backedUpObjects.length <= MAX_KEYS_IN_COMMAND;
   // Many objects are exported to files, which can be reviewed before they are applied.
   const commands = canListKeysIndividually
@@ -125,11 +128,11 @@ export function formatApiServerAdvice(
     ...buildOwnerKeyArguments(options),
     ...(options.revision === undefined && options.time === undefined
       ? []
-      : ['--revision', String(then.revision)]),
+      : ['--revision', String(snapshotView.revision)]),
   ];
   const commandLines = commands.map(
     (command) =>
-      `  ${shellCommand([PROGRAM, ...command, ...sourceArguments])}${canListKeysIndividually ? ' | kubectl apply -f -' : ''}`,
+      `  ${formatShellCommand([PROGRAM, ...command, ...sourceArguments])}${canListKeysIndividually ? ' | kubectl apply -f -' : ''}`,
   );
   return [
     ...(backedUpObjects.length === 0

@@ -5,7 +5,7 @@ import { Link, useLocation } from 'wouter';
 import { type Session, signOut, useHasRole, useIsLimitedToClusters } from '../api/session.ts';
 import { describeError } from '../ui/error-alert.tsx';
 import { NavTabs } from '../ui/nav-tabs.tsx';
-import { usesUtc, setTimeZone } from '../ui/time.ts';
+import { usesUtc, setTimeZoneAndReload } from '../ui/time.ts';
 import { ErrorBoundary } from './error-boundary.tsx';
 
 const PAGES = [
@@ -101,7 +101,7 @@ function UserMenu({ user }: Pick<LayoutProps, 'user'>) {
         <Menu.Label>Time zone</Menu.Label>
         <Menu.RadioGroup
           value={usesUtc() ? 'utc' : 'local'}
-          onChange={(zone) => setTimeZone(zone as 'utc' | 'local')}
+          onChange={(zone) => setTimeZoneAndReload(zone as 'utc' | 'local')}
         >
           <Menu.RadioItem value="utc">UTC</Menu.RadioItem>
           <Menu.RadioItem value="local">This browser’s zone</Menu.RadioItem>

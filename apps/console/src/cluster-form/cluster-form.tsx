@@ -62,7 +62,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   );
   const form = useRef<HTMLFormElement>(null);
   const [errors, setErrors] = useState<FormErrors>({});
-  const nextRuns = useSchedulePreview(values);
+  const schedulePreview = useSchedulePreview(values);
   /** The form is longer than a screen, so the first error must come into view. */
   const showErrors = (newErrors: FormErrors = {}): void => {
     flushSync(() => setErrors(newErrors));
@@ -98,7 +98,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
     // Do not keep the mutation in the cache, because its request holds a private key.
     gcTime: 0,
   });
-  const save = useMutation({
+  const saveMutation = useMutation({
     mutationFn: () => saveCluster(toDefinition(values, cluster), cluster),
     onSuccess: async ({ name, warnings = [] }) => {
       for (const message of warnings) notifications.show({ message, color: 'yellow', autoClose: false });
@@ -117,19 +117,19 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   };
   const bindField = (field: Exclude<keyof FormValues, 'removed'>) => ({
     value: values[field],
-    error: errors[field] ?? nextRuns.errors?.[field],
+    error: errors[field] ?? schedulePreview.errors?.[field],
     onChange: (event: { readonly currentTarget: { readonly value: string } }) =>
       applyChanges({ [field]: event.currentTarget.value }),
   });
   const hasStoredCredential = (field: Credential): boolean =>
     cluster?.storedCredentials?.fields.includes(field) === true && !values.removed.includes(field);
   const store = stores.find(({ name }) => name === values.store);
-  const policies = store?.retentionFor ?? [];
+  const retentionPolicies = store?.retentionFor ?? [];
   const submitForm = (event: { preventDefault: () => void }): void => {
     event.preventDefault();
     const newErrors = validateForm(values);
     showErrors(newErrors);
-    if (Object.keys(newErrors).length === 0) save.mutate();
+    if (Object.keys(newErrors).length === 0) saveMutation.mutate();
   };
   const testConnection = (): void => {
     const { endpoints } = validateForm(values);
@@ -214,7 +214,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           />
         </SimpleGrid>
         <Text size="sm" role="status" c="dimmed" mih="1.45em">
-          {nextRuns.text}
+          {schedulePreview.text}
         </Text>
         <Switch
           label="Continuous backup"
@@ -246,16 +246,16 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
             description="The store’s configuration defines the policies."
             data={[
               { value: '-1', label: `${formatRetentionRules(store?.retention)} (default)` },
-              ...policies.map(({ rules }, index) => ({
+              ...retentionPolicies.map(({ rules }, index) => ({
                 value: String(index),
                 label: formatRetentionRules(rules),
               })),
             ]}
-            value={String(findRetentionPolicyIndex(policies, parseLabels(values.labels)))}
+            value={String(findRetentionPolicyIndex(retentionPolicies, parseLabels(values.labels)))}
             onChange={(event) =>
               applyChanges({
                 labels: replaceRetentionPolicyLabels(
-                  policies,
+                  retentionPolicies,
                   Number(event.currentTarget.value),
                   values.labels,
                 ),
@@ -271,9 +271,9 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           {...bindField('labels')}
         />
       </FormSection>
-      <RequestError error={save.error} />
+      <RequestError error={saveMutation.error} />
       <Group>
-        <Button type="submit" loading={save.isPending}>
+        <Button type="submit" loading={saveMutation.isPending}>
           {cluster === undefined ? 'Add cluster and back up' : 'Save changes'}
         </Button>
       </Group>

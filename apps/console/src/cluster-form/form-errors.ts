@@ -62,12 +62,12 @@ export function findFieldErrors(error: unknown): FormErrors | undefined {
     : undefined;
 }
 
-function toFieldErrorEntries({ at, message }: ValidationIssue): [keyof FormValues, string][] {
-  const path = at.replace(/^(body|query)\./, '');
+function toFieldErrorEntries({ at: issueLocation, message }: ValidationIssue): [keyof FormValues, string][] {
+  const path = issueLocation.replace(/^(body|query)\./, '');
   const [, field, name] = FIELDS.find(([pattern]) => pattern.test(path)) ?? [];
   if (field === undefined) return [];
-  const position = /^endpoints\[(\d+)\]/.exec(path)?.[1];
-  const subject = position === undefined ? name! : `Endpoint ${Number(position) + 1}`;
+  const endpointIndex = /^endpoints\[(\d+)\]/.exec(path)?.[1];
+  const fieldLabel = endpointIndex === undefined ? name! : `Endpoint ${Number(endpointIndex) + 1}`;
   const text = REWORDINGS.reduce((before, [pattern, words]) => before.replace(pattern, words), message);
-  return [[field, (/^[A-Z]/.test(text) ? text : `${subject} ${text}`).replace(/\.?$/, '.')]];
+  return [[field, (/^[A-Z]/.test(text) ? text : `${fieldLabel} ${text}`).replace(/\.?$/, '.')]];
 }

@@ -18,7 +18,7 @@ import { navigate } from '../ui/hash-location.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { QueryResult } from '../ui/query-result.tsx';
 import { formatTime } from '../ui/time.ts';
-import { useAction } from '../ui/use-action.ts';
+import { useMutationWithNotification } from '../ui/use-action.ts';
 import { ClusterForm } from './cluster-form.tsx';
 
 /** A form for clusters that were added through the API. Others are shown read-only, with their source. */
@@ -62,14 +62,14 @@ function ReadOnlySettings({ cluster }: { readonly cluster: Cluster }) {
     tls,
     auth,
     schedule,
-    objectiveSeconds,
+    objectiveSeconds: rpoSeconds,
     followSeconds,
     labels,
     store,
     storedCredentials,
   } = cluster;
   const retention = useQuery(retentionQuery(name)).data;
-  const expiry = storedCredentials?.certificateExpiresAt;
+  const certificateExpiry = storedCredentials?.certificateExpiresAt;
   return (
     <dl className="facts">
       <Fact name="Endpoints">
@@ -83,7 +83,8 @@ function ReadOnlySettings({ cluster }: { readonly cluster: Cluster }) {
           : tls.insecureSkipVerify
             ? 'on, without verifying the server'
             : 'on'}
-        {expiry !== undefined && `; the client certificate expires ${formatTime(expiry)}`}
+        {certificateExpiry !== undefined &&
+          `; the client certificate expires ${formatTime(certificateExpiry)}`}
       </Fact>
       <Fact name="etcd user">{auth?.user ?? 'none'}</Fact>
       <Fact name="Store">{store}</Fact>
@@ -91,7 +92,7 @@ function ReadOnlySettings({ cluster }: { readonly cluster: Cluster }) {
         {schedule === undefined ? 'none' : `${schedule.cron} (${schedule.timeZone})`}
       </Fact>
       <Fact name="Recovery point objective (RPO)">
-        {objectiveSeconds === undefined ? 'not set' : formatDuration(objectiveSeconds)}
+        {rpoSeconds === undefined ? 'not set' : formatDuration(rpoSeconds)}
       </Fact>
       <Fact name="Continuous backup">
         {followSeconds === undefined ? 'off' : `every ${formatDuration(followSeconds)}`}
@@ -104,7 +105,7 @@ function ReadOnlySettings({ cluster }: { readonly cluster: Cluster }) {
 
 function RemoveCluster({ cluster: { name } }: { readonly cluster: Cluster }) {
   const [isConfirming, setConfirming] = useState(false);
-  const remove = useAction(
+  const removeMutation = useMutationWithNotification(
     async () => {
       await bodyOf(api.DELETE('/v1/clusters/{cluster}', { params: { path: { cluster: name } } }));
       navigate('/');
@@ -121,7 +122,7 @@ function RemoveCluster({ cluster: { name } }: { readonly cluster: Cluster }) {
       <Group gap="xs">
         {isConfirming ? (
           <>
-            <Button color="red.9" loading={remove.isPending} onClick={() => remove.mutate()}>
+            <Button color="red.9" loading={removeMutation.isPending} onClick={() => removeMutation.mutate()}>
               Yes, remove this cluster
             </Button>
             <Button variant="default" onClick={() => setConfirming(false)}>

@@ -6,7 +6,7 @@ import { api } from '../api/client.ts';
 import { type Cluster, getDefinitionSource } from '../api/clusters.ts';
 import { useHasRole } from '../api/session.ts';
 import { buildRestorePagePath } from '../snapshot/restore-point.ts';
-import { useAction } from '../ui/use-action.ts';
+import { useMutationWithNotification } from '../ui/use-action.ts';
 import { type Probe } from './members-table.tsx';
 
 interface ClusterActionsProps {
@@ -18,25 +18,33 @@ export function ClusterActions({ cluster, onProbe }: ClusterActionsProps) {
   const { name, schedule, status } = cluster;
   const canOperate = useHasRole('operator');
   const request = { params: { path: { cluster: name } } };
-  const backUp = useBackUp(name);
-  const probe = useAction(
+  const backupMutation = useBackUp(name);
+  const connectionTestMutation = useMutationWithNotification(
     async () => onProbe(await bodyOf(api.POST('/v1/clusters/{cluster}/probe', request))),
     () => 'The connection test is complete.',
   );
   const isPaused = schedule?.paused === true;
-  const pause = useSetSchedulePaused(name);
+  const setPausedMutation = useSetSchedulePaused(name);
   return (
     <Group gap="xs">
       {canOperate && (
         <>
-          <Button loading={backUp.isPending} onClick={() => backUp.mutate()}>
+          <Button loading={backupMutation.isPending} onClick={() => backupMutation.mutate()}>
             Back up now
           </Button>
-          <Button variant="default" loading={probe.isPending} onClick={() => probe.mutate()}>
+          <Button
+            variant="default"
+            loading={connectionTestMutation.isPending}
+            onClick={() => connectionTestMutation.mutate()}
+          >
             Test connection
           </Button>
           {schedule !== undefined && getDefinitionSource(cluster) === 'api' && (
-            <Button variant="default" loading={pause.isPending} onClick={() => pause.mutate(!isPaused)}>
+            <Button
+              variant="default"
+              loading={setPausedMutation.isPending}
+              onClick={() => setPausedMutation.mutate(!isPaused)}
+            >
               {isPaused ? 'Resume schedule' : 'Pause schedule'}
             </Button>
           )}

@@ -11,7 +11,7 @@ import { formatRetentionRules } from '../snapshot/retention-text.ts';
 import { TimelineSection } from '../timeline/timeline-section.tsx';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { Fact } from '../ui/fact.tsx';
-import { pluralize, formatDuration } from '../ui/format.ts';
+import { formatCountWithNoun, formatDuration } from '../ui/format.ts';
 import { Loading } from '../ui/query-result.tsx';
 import { Status } from '../ui/status.tsx';
 import { formatTimeList } from '../ui/time.ts';
@@ -33,7 +33,7 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
   const retention = useQuery(retentionQuery(name));
   const failedJobs = useQuery(failedJobsQuery(name));
   const events = useClusterEvents(name);
-  const { drill, running, health } = status;
+  const { drill, running: runningJob, health } = status;
   const { queryKey, ...options } = problemsQuery(name);
   const problems = useQuery({
     ...options,
@@ -42,7 +42,7 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
     queryKey: [...queryKey, ...[...health.problems, ...health.warnings].map(({ code }) => code)],
     placeholderData: keepPreviousData,
   });
-  const entries = useMemo(
+  const historyEntries = useMemo(
     () =>
       buildHistory({
         snapshots: snapshots.data ?? [],
@@ -60,7 +60,7 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
         {health.status === 'unscheduled' && <Text size="sm">{health.summary}</Text>}
         <ClusterProblems cluster={cluster} problems={listClusterProblems(cluster, problems.data ?? [])} />
         {problems.error !== null && <ErrorAlert error={problems.error} onRetry={problems.refetch} />}
-        {running !== undefined && <RunningJob key={running.id} job={running} withLink />}
+        {runningJob !== undefined && <RunningJob key={runningJob.id} job={runningJob} withLink />}
       </Stack>
       <ClusterFacts
         cluster={cluster}
@@ -68,8 +68,8 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
       />
       {snapshots.error !== null && <ErrorAlert error={snapshots.error} onRetry={snapshots.refetch} />}
       {hasSnapshots && <TimelineSection cluster={cluster} snapshots={snapshots.data} />}
-      {hasSnapshots && <SizePlot entries={entries} />}
-      {snapshots.isPending ? <Loading /> : <HistoryTable entries={entries} />}
+      {hasSnapshots && <SizePlot entries={historyEntries} />}
+      {snapshots.isPending ? <Loading /> : <HistoryTable entries={historyEntries} />}
     </Stack>
   );
 }
@@ -82,7 +82,7 @@ function ClusterFacts({
   readonly retention: string | undefined;
 }) {
   const { name, store, status, followSeconds } = cluster;
-  const { followed, snapshots } = status;
+  const { followed: changeLogStatus, snapshots } = status;
   const schedule = useQuery(scheduleQuery(name)).data;
   return (
     <dl className="facts tiles">
@@ -92,11 +92,11 @@ function ClusterFacts({
       <Fact name="Continuous backup">
         {followSeconds === undefined
           ? 'off'
-          : followed === undefined
+          : changeLogStatus === undefined
             ? status.health.status === 'starting'
               ? 'starting'
               : 'unknown'
-            : `${formatDuration(followed.behindSeconds)} behind`}
+            : `${formatDuration(changeLogStatus.behindSeconds)} behind`}
       </Fact>
       <Fact name="Last drill (test restore)">
         <LastDrill cluster={cluster} />
@@ -123,7 +123,7 @@ function ClusterFacts({
         <Link href={`/stores/${store}`} className="link">
           {store}
         </Link>
-        {snapshots !== undefined && `, ${pluralize(snapshots, 'snapshot')}`}
+        {snapshots !== undefined && `, ${formatCountWithNoun(snapshots, 'snapshot')}`}
         <div className="dim small">{retention}</div>
       </Fact>
     </dl>

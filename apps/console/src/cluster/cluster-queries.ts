@@ -121,13 +121,13 @@ const EVENT_HISTORY_DAYS = 14;
 
 /** The cluster's events of the last two weeks, followed by live ones. Each live event refreshes the page. */
 export function useClusterEvents(cluster: string): readonly CloudEvent[] {
-  const onNew = (): void => void refreshClusterQueries(cluster);
+  const onNewEvents = (): void => void refreshClusterQueries(cluster);
   // A stream error is ignored, because the page also polls its queries.
   return useEvents({
     types: [...HISTORY_EVENTS],
     cluster,
     lookBackMs: EVENT_HISTORY_DAYS * 86_400_000,
     limit: 5000,
-    onNew,
+    onNewEvents,
   }).seen;
 }

@@ -1,7 +1,7 @@
 import { Group, Button, SegmentedControl, Stack, Text, Title } from '@mantine/core';
 import { useState, useMemo, useCallback, memo } from 'react';
 import { Link } from 'wouter';
-import { usePin, useRetryJob } from '../ui/actions.ts';
+import { usePinSnapshot, useRetryJob } from '../ui/actions.ts';
 import { useHasRole } from '../api/session.ts';
 import { toPointChoice, buildComparePagePath, buildRestorePagePath } from '../snapshot/restore-point.ts';
 import { formatBytes, formatCount } from '../ui/format.ts';
@@ -30,9 +30,9 @@ export function HistoryTable({ entries }: { readonly entries: readonly HistoryEn
     [entries, filter],
   );
   const canOperate = useHasRole('operator');
-  const pin = usePin();
-  const retry = useRetryJob();
-  const toggle = useCallback((snapshot: Snapshot): void => {
+  const pinMutation = usePinSnapshot();
+  const retryMutation = useRetryJob();
+  const toggleSnapshotSelection = useCallback((snapshot: Snapshot): void => {
     setSelected((before) =>
       before.some(({ id }) => id === snapshot.id)
         ? before.filter(({ id }) => id !== snapshot.id)
@@ -73,9 +73,9 @@ export function HistoryTable({ entries }: { readonly entries: readonly HistoryEn
                 key={entry.id}
                 entry={entry}
                 isSelected={selectedSnapshots.some(({ id }) => id === entry.id)}
-                onToggle={toggle}
-                onPin={canOperate ? pin.mutate : undefined}
-                onRetry={canOperate ? retry.mutate : undefined}
+                onToggle={toggleSnapshotSelection}
+                onPin={canOperate ? pinMutation.mutate : undefined}
+                onRetry={canOperate ? retryMutation.mutate : undefined}
               />
             ))}
           </tbody>

@@ -42,7 +42,7 @@ export type HistoryFilter = keyof typeof HISTORY_FILTERS;
 export function buildHistory({
   snapshots,
   decisions,
-  failed,
+  failed: failedJobs,
   events,
   drill,
 }: HistorySources): HistoryEntry[] {
@@ -60,7 +60,7 @@ export function buildHistory({
     ...[...snapshotsById.values()].map((snapshot) =>
       toSnapshotEntry(snapshot, decisionById.get(snapshot.id)),
     ),
-    ...failed.map(toFailedJobEntry),
+    ...failedJobs.map(toFailedJobEntry),
     ...events.flatMap((event) => toEventEntry(event) ?? []),
   ];
   return collapseRepeats(entries.sort((a, b) => Date.parse(b.time) - Date.parse(a.time)));

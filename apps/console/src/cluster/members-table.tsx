@@ -1,7 +1,7 @@
 import { type components } from '@etcd-kloset/client';
 import { Stack, Table } from '@mantine/core';
 import { Finding } from '../ui/finding.tsx';
-import { formatBytes, formatCount, pluralize } from '../ui/format.ts';
+import { formatBytes, formatCount, formatCountWithNoun } from '../ui/format.ts';
 import { Status } from '../ui/status.tsx';
 
 export type Probe = components['schemas']['ClusterProbe'];
@@ -16,7 +16,7 @@ export function ConnectionTestResult({ probe }: { readonly probe: Probe }) {
         <Finding
           tone="good"
           title="Connection successful"
-          message={`${answeringCount} of ${pluralize(members.length, 'member')} answered.`}
+          message={`${answeringCount} of ${formatCountWithNoun(members.length, 'member')} answered.`}
         />
       ) : (
         <Finding

@@ -50,41 +50,47 @@ const DISTRIBUTIONS = {
 export default function RestoreView({ cluster }: { readonly cluster: string }) {
   usePageTitle(`Restore ${cluster}`);
   const { get, set } = useUrlFilters();
-  const choice = parsePointChoice(get('recovery') || 'latest', get('time'), get('revision'));
+  const requestedPoint = parsePointChoice(get('recovery') || 'latest', get('time'), get('revision'));
   const store = get('store') || undefined;
   const distribution =
     get('distribution') in DISTRIBUTIONS ? (get('distribution') as Distribution) : undefined;
   const [host] = useDebouncedValue(get('host'), 400);
   const { data: stores = [] } = useQuery(storesQuery);
-  const pointQuery = useQuery(restorePointQuery(cluster, store, choice));
+  const pointQuery = useQuery(restorePointQuery(cluster, store, requestedPoint));
   const { data: point } = pointQuery;
-  const { snapshot, ...timeOrRevision } = choice;
+  const { snapshot, ...timeOrRevision } = requestedPoint;
   // The commands name the resolved revision, so that they restore exactly the state that the page shows.
-  const target = point === undefined ? timeOrRevision : { revision: point.atRevision };
-  const query = { cluster, store: point?.store ?? store, distribution, host: host || undefined, ...target };
+  const restorePointParameters = point === undefined ? timeOrRevision : { revision: point.atRevision };
+  const query = {
+    cluster,
+    store: point?.store ?? store,
+    distribution,
+    host: host || undefined,
+    ...restorePointParameters,
+  };
   const path = { snapshot: point?.id ?? snapshot };
-  const recovery = useQuery({
+  const proceduresQuery = useQuery({
     queryKey: ['recovery', path, query],
     queryFn: () => bodyOf(api.GET('/v1/snapshots/{snapshot}/recovery', { params: { path, query } })),
     enabled: point !== undefined,
     // Never refetch automatically, because the commands must not change while the user is typing them.
     staleTime: 'static',
   });
-  const recoveryMethods = recovery.data?.ways ?? [];
+  const recoveryMethods = proceduresQuery.data?.ways ?? [];
   const procedure = recoveryMethods.find(({ name }) => name === get('procedure')) ?? recoveryMethods[0];
   const { canDownload } = useStorePermissions({ store: point?.store ?? '' });
-  const planQuery = {
+  const planParameters = {
     cluster,
     store: point?.store,
     revision: point?.atRevision,
     bump: procedure?.name === 'restore-run' ? 'always' : 'kubernetes',
   } as const;
   // The plan decrypts the restore point. That can take minutes, so the commands do not wait for it.
-  const plan = useQuery({
-    queryKey: ['restore-plan', path, planQuery],
+  const restorePlanQuery = useQuery({
+    queryKey: ['restore-plan', path, planParameters],
     queryFn: ({ signal }) =>
       bodyOf(
-        api.GET('/v1/snapshots/{snapshot}/restore-plan', { params: { path, query: planQuery }, signal }),
+        api.GET('/v1/snapshots/{snapshot}/restore-plan', { params: { path, query: planParameters }, signal }),
       ),
     enabled: canDownload && procedure !== undefined,
     staleTime: 'static',
@@ -92,8 +98,8 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
   });
   // Remember the last response, so that the drop-downs stay visible while the commands for a new selection load.
   const [lastLoadedRecovery, setLastLoadedRecovery] = useState<Recovery>();
-  if (recovery.data !== undefined && recovery.data !== lastLoadedRecovery)
-    setLastLoadedRecovery(recovery.data);
+  if (proceduresQuery.data !== undefined && proceduresQuery.data !== lastLoadedRecovery)
+    setLastLoadedRecovery(proceduresQuery.data);
   const isFromMember = procedure?.name === 'member';
   const selectRestorePoint = (next: PointChoice): void =>
     set({ recovery: next.snapshot, time: next.time ?? null, revision: next.revision?.toString() ?? null });
@@ -115,7 +121,7 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
         label="Restore to"
         cluster={cluster}
         store={store}
-        value={choice}
+        value={requestedPoint}
         onChange={selectRestorePoint}
       />
       <Group gap="sm" align="end">
@@ -154,11 +160,11 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
           <>
             <RestorePlanSummary
               point={resolvedPoint}
-              recovery={recovery.data}
-              plan={canDownload ? plan : undefined}
+              recovery={proceduresQuery.data}
+              plan={canDownload ? restorePlanQuery : undefined}
               ignoredBecause={isFromMember ? FROM_MEMBER : undefined}
             />
-            <QueryResult query={recovery}>
+            <QueryResult query={proceduresQuery}>
               {(commands) => (
                 <RecoveryProcedures recovery={commands} procedure={procedure!} point={resolvedPoint} />
               )}
@@ -179,7 +185,7 @@ function RecoveryProcedures({
   readonly procedure: Recovery['ways'][number];
   readonly point: ResolvedPoint;
 }) {
-  const { ways, remarks, certain: isDistributionCertain, store } = recovery;
+  const { ways: procedures, remarks, certain: isDistributionCertain, store } = recovery;
   const isNarrow = useMediaQuery('(max-width: 48em)');
   const { set } = useUrlFilters();
   // A RestoreRun does not depend on the distribution, and its user needs neither the store's URL nor its key.
@@ -210,7 +216,7 @@ function RecoveryProcedures({
         orientation={isNarrow ? 'vertical' : 'horizontal'}
         value={procedure.name}
         onChange={(value) => set({ procedure: value })}
-        data={ways.map((each) => ({ value: each.name, label: each.title }))}
+        data={procedures.map((each) => ({ value: each.name, label: each.title }))}
         className="procedures"
       />
       <Group justify="space-between" gap="sm" wrap="nowrap" align="start">
@@ -224,12 +230,12 @@ function RecoveryProcedures({
         <CopyToClipboardButton text={formatProcedureAsScript(point, procedure)} label="Copy all" />
       </Group>
       <ol className="steps">
-        {procedure.steps.map(({ title, on, hosts, command, next }) => (
+        {procedure.steps.map(({ title, on: runLocation, hosts, command, next }) => (
           <li key={title + command}>
             <Stack gap={6}>
               <Title order={2}>{title}</Title>
               <Text size="sm" className="long">
-                {formatWhereToRunStep(on, hosts)}
+                {formatWhereToRunStep(runLocation, hosts)}
               </Text>
               <Command text={command} label={title} />
               <Text size="sm" c="dimmed" className="long">
@@ -262,11 +268,11 @@ const LOCATIONS = {
   elsewhere: 'On your workstation',
 } as const;
 
-function formatWhereToRunStep(on: Step['on'], hosts: Step['hosts']): string {
+function formatWhereToRunStep(runLocation: Step['on'], hosts: Step['hosts']): string {
   const names = hosts.map(({ name, address }) =>
     address === undefined || address === name ? name : `${name} (${address})`,
   );
-  return names.length === 0 ? LOCATIONS[on] : `${LOCATIONS[on]}: ${names.join(', ')}`;
+  return names.length === 0 ? LOCATIONS[runLocation] : `${LOCATIONS[runLocation]}: ${names.join(', ')}`;
 }
 
 /** Joins the steps into one script, with the explanations as comments. */
@@ -278,8 +284,8 @@ function formatProcedureAsScript(
     name === 'member'
       ? `Recover ${JSON.stringify(cluster)}. ${FROM_MEMBER}.\n# ${when}`
       : `Restore ${JSON.stringify(cluster)} to revision ${revision} (${time})`;
-  const parts = steps.map(({ title, on, hosts, command, next }, at) =>
-    [`# ${at + 1}. ${title}. ${formatWhereToRunStep(on, hosts)}`, command, `# ${next}`].join('\n'),
+  const parts = steps.map(({ title, on: runLocation, hosts, command, next }, at) =>
+    [`# ${at + 1}. ${title}. ${formatWhereToRunStep(runLocation, hosts)}`, command, `# ${next}`].join('\n'),
   );
   return [`# ${heading}`, ...parts].join('\n\n') + '\n';
 }

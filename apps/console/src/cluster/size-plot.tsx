@@ -25,9 +25,15 @@ export function SizePlot({ entries }: SizePlotProps) {
   });
   const chooseTimeSpan = (value: Span): void =>
     setSpan({ span: value, since: Date.now() - SPANS[value] * 86_400_000 });
-  const { snapshots, sizes, added, ...plotProps } = useMemo(() => toSeries(entries, since), [entries, since]);
+  const {
+    snapshots,
+    sizes,
+    added: addedBytesSeries,
+    ...plotProps
+  } = useMemo(() => toSeries(entries, since), [entries, since]);
   const [firstSnapshot, lastSnapshot] = [snapshots[0], snapshots.at(-1)];
-  const growth = firstSnapshot && lastSnapshot ? lastSnapshot.bytes.stream - firstSnapshot.bytes.stream : 0;
+  const growthBytes =
+    firstSnapshot && lastSnapshot ? lastSnapshot.bytes.stream - firstSnapshot.bytes.stream : 0;
   return (
     <Stack gap="xs" component="section">
       <Group justify="space-between" gap="sm">
@@ -49,14 +55,14 @@ export function SizePlot({ entries }: SizePlotProps) {
           <Plot
             {...plotProps}
             title="Database size"
-            summary={`${formatBytes(lastSnapshot.bytes.stream)} (${growth < 0 ? '−' : '+'}${formatBytes(Math.abs(growth))})`}
+            summary={`${formatBytes(lastSnapshot.bytes.stream)} (${growthBytes < 0 ? '−' : '+'}${formatBytes(Math.abs(growthBytes))})`}
             values={sizes}
           />
           <Plot
             {...plotProps}
             title="Added to the store"
-            summary={`${formatBytes(added.reduce((sum, each) => sum + each, 0))} in total`}
-            values={added}
+            summary={`${formatBytes(addedBytesSeries.reduce((sum, each) => sum + each, 0))} in total`}
+            values={addedBytesSeries}
             asBars
           />
         </div>

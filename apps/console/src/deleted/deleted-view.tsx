@@ -12,7 +12,7 @@ import { type RestoreSource, RestoreDialog, SelectionBar } from '../snapshot/res
 import { NEWEST_WRITE, buildComparePagePath, useStorePermissions } from '../snapshot/restore-point.ts';
 import { useUrlFilters } from '../ui/filters.tsx';
 import { Finding } from '../ui/finding.tsx';
-import { formatCount, pluralize } from '../ui/format.ts';
+import { formatCount, formatCountWithNoun } from '../ui/format.ts';
 import {
   canBeInManifest,
   escapeInvisibleCharacters,
@@ -58,7 +58,7 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
     return (
       <CliCommands
         point={{ id: 'latest', cluster: name, store }}
-        names={['diff']}
+        commandNames={['diff']}
         query={{ beforeTime: startTime }}
       />
     );
@@ -114,18 +114,24 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
         </Finding>
       )}
       <QueryResult query={deletedObjectsQuery}>
-        {(page) => <DeletedList key={JSON.stringify(query)} page={page} withRoutine={query.routine} />}
+        {(page) => <DeletedObjectList key={JSON.stringify(query)} page={page} withRoutine={query.routine} />}
       </QueryResult>
     </Stack>
   );
 }
 
-function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readonly withRoutine: boolean }) {
+function DeletedObjectList({
+  page,
+  withRoutine: includesRoutineDeletions,
+}: {
+  readonly page: DeletedPage;
+  readonly withRoutine: boolean;
+}) {
   const { cluster, store, items, truncated, recreatedCount, newestWriteAt } = page;
   const [selectedObjects, setSelected] = useState<ReadonlySet<DeletedObject>>(new Set());
   const [openedObject, setOpened] = useState<DeletedObject>();
   const [isRestoringAll, setRestoringAll] = useState(false);
-  const [shownCount, setShown] = useState(PAGE_SIZE);
+  const [shownCount, setShownCount] = useState(PAGE_SIZE);
   const restorableObjects = items.filter(({ key, keyBase64 }) => canBeInManifest(toKey(key, keyBase64)));
   const unrestorableCount = items.length - restorableObjects.length;
   const groupIntoRestoreSources = (objects: Iterable<DeletedObject>): RestoreSource[] =>
@@ -153,14 +159,14 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
   const recreatedObjectsNote =
     recreatedCount === 0 || items.some(({ recreated }) => recreated)
       ? ''
-      : `The list omits ${pluralize(recreatedCount, 'object')} that ${recreatedCount === 1 ? 'was' : 'were'} deleted and recreated, possibly with other content.`;
+      : `The list omits ${formatCountWithNoun(recreatedCount, 'object')} that ${recreatedCount === 1 ? 'was' : 'were'} deleted and recreated, possibly with other content.`;
   const listCoverageText = `${newestWriteAt === undefined ? '' : `The newest stored write is from ${formatTime(newestWriteAt)}. `}${recreatedObjectsNote}`;
   const restoreAllOmissionsText = [
-    !withRoutine &&
+    !includesRoutineDeletions &&
       'Routine deletions are not listed. Outside deleted namespaces, they include Pods and Jobs that nothing recreates.',
     recreatedObjectsNote,
     unrestorableCount > 0 &&
-      `Only the command line can restore ${pluralize(unrestorableCount, 'binary or very long key')}.`,
+      `Only the command line can restore ${formatCountWithNoun(unrestorableCount, 'binary or very long key')}.`,
     truncated && 'Older deletions did not fit in the list.',
   ]
     .filter(Boolean)
@@ -181,7 +187,7 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
             {truncated &&
               `Only the newest ${formatCount(items.length)} deletions are listed. Narrow the search to see others. `}
             {unrestorableCount > 0 &&
-              `This leaves out ${pluralize(unrestorableCount, 'binary or very long key')}, which only the command line can restore. `}
+              `This leaves out ${formatCountWithNoun(unrestorableCount, 'binary or very long key')}, which only the command line can restore. `}
             {listCoverageText}
           </Text>
         </Group>
@@ -239,7 +245,7 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
         </table>
         {items.length > shownCount && (
           <Group>
-            <Button size="xs" variant="default" onClick={() => setShown(shownCount + 5 * PAGE_SIZE)}>
+            <Button size="xs" variant="default" onClick={() => setShownCount(shownCount + 5 * PAGE_SIZE)}>
               Show more ({formatCount(items.length - shownCount)} left)
             </Button>
           </Group>
@@ -260,7 +266,7 @@ function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readon
       {isRestoringAll && (
         <RestoreDialog
           sources={groupIntoRestoreSources(restorableObjects)}
-          omission={restoreAllOmissionsText || undefined}
+          omissionNote={restoreAllOmissionsText || undefined}
           onClose={() => setRestoringAll(false)}
         />
       )}

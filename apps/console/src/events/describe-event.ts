@@ -5,7 +5,7 @@ import {
   formatBytes,
   formatCount,
   formatTruncatedNameList,
-  pluralize,
+  formatCountWithNoun,
   formatDuration,
   asSentence,
 } from '../ui/format.ts';
@@ -81,16 +81,16 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     'Mass deletion',
     ({ deleted, kinds, deletedNamespaces }) =>
       deletedNamespaces === undefined
-        ? `${pluralize(deleted, 'key')} (${formatDeletedKinds(kinds)})`
-        : `${pluralize(deletedNamespaces.length, 'namespace')}: ${formatTruncatedNameList(deletedNamespaces)}`,
+        ? `${formatCountWithNoun(deleted, 'key')} (${formatDeletedKinds(kinds)})`
+        : `${formatCountWithNoun(deletedNamespaces.length, 'namespace')}: ${formatTruncatedNameList(deletedNamespaces)}`,
   ],
   'schedule.missed': ['backups', 'warning', 'Scheduled backup missed', ({ reason }) => reason],
   'snapshot.found': [
     'backups',
-    ({ endedKeys }) => (endedKeys === true ? 'error' : 'none'),
+    ({ endedKeys: usesRevokedKey }) => (usesRevokedKey === true ? 'error' : 'none'),
     'External snapshot found',
-    ({ endedKeys, proof }) =>
-      endedKeys === true
+    ({ endedKeys: usesRevokedKey, proof }) =>
+      usesRevokedKey === true
         ? 'written with a retired key, which may be stolen'
         : `not created by the services, ${PROOFS[proof].title.toLowerCase()}`,
   ],
@@ -98,7 +98,7 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     'stores',
     'none',
     'Retention',
-    ({ count, store }) => `removed ${pluralize(count, 'snapshot')} from ${store}`,
+    ({ count, store }) => `removed ${formatCountWithNoun(count, 'snapshot')} from ${store}`,
   ],
   'retention.stopped': ['stores', 'warning', 'Retention suspended', describeFailure],
   'retention.resumed': ['stores', 'good', 'Retention resumed'],
@@ -121,7 +121,7 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     'copies',
     'warning',
     'Replication lagging',
-    ({ store, snapshots, from }) => `${store} lacks ${pluralize(snapshots, 'snapshot')} of ${from}`,
+    ({ store, snapshots, from }) => `${store} lacks ${formatCountWithNoun(snapshots, 'snapshot')} of ${from}`,
   ],
   'copy.recovered': [
     'copies',
@@ -158,13 +158,13 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     ({ problems }) => (problems === 0 ? 'good' : 'error'),
     'Store checked',
     ({ problems, bytes }) =>
-      problems === 0 ? `${formatBytes(bytes)} read, all intact` : pluralize(problems, 'problem'),
+      problems === 0 ? `${formatBytes(bytes)} read, all intact` : formatCountWithNoun(problems, 'problem'),
   ],
   'store.damaged': [
     'stores',
     'error',
     'Store damaged',
-    ({ snapshots }) => `missing or corrupt data affects ${pluralize(snapshots, 'snapshot')}`,
+    ({ snapshots }) => `missing or corrupt data affects ${formatCountWithNoun(snapshots, 'snapshot')}`,
   ],
   'store.endangered': [
     'stores',
@@ -234,7 +234,7 @@ function describeFailure({
 
 function describeBackupAge({
   ageMs,
-  objectiveMs,
+  objectiveMs: rpoMs,
 }: {
   readonly ageMs?: number;
   readonly objectiveMs: number;
@@ -243,5 +243,5 @@ function describeBackupAge({
     ageMs === undefined
       ? 'no verified backup yet'
       : `last verified backup ${formatDuration(ageMs / 1000)} ago`;
-  return `${age} (RPO ${formatDuration(objectiveMs / 1000)})`;
+  return `${age} (RPO ${formatDuration(rpoMs / 1000)})`;
 }

@@ -27,7 +27,7 @@ export default function EventsView() {
     <Stack gap="md">
       <Title order={1}>Events</Title>
       <Group gap="sm" align="end">
-        <FilterSelect name="kind" label="Show" none="All events" options={Object.entries(KINDS)} />
+        <FilterSelect name="kind" label="Show" noFilterLabel="All events" options={Object.entries(KINDS)} />
         <ClusterSelect value={cluster} onChange={(value) => filters.set({ cluster: value })} />
       </Group>
       <EventList
@@ -50,7 +50,7 @@ function EventList({ kind, cluster }: EventListProps) {
   const {
     seen: receivedEvents,
     error,
-    isLost,
+    isLost: isConnectionLost,
   } = useEvents({
     types: listEventTypes(kind),
     cluster,
@@ -63,7 +63,7 @@ function EventList({ kind, cluster }: EventListProps) {
   return (
     <>
       <Text size="sm" c="dimmed" role="status">
-        {isLost ? 'Connection lost. Reconnecting…' : 'Live. New events appear at the top.'}
+        {isConnectionLost ? 'Connection lost. Reconnecting…' : 'Live. New events appear at the top.'}
       </Text>
       {receivedEvents.length === 0 ? (
         <Empty title="No matching events">New events appear here as they happen.</Empty>

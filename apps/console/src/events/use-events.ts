@@ -12,7 +12,7 @@ interface EventOptions {
   /** A further filter, for when the event type alone is not enough. */
   readonly filter?: (event: CloudEvent) => boolean;
   /** Called once for each batch of events that happened after the page was opened. */
-  readonly onNew?: () => void;
+  readonly onNewEvents?: () => void;
 }
 
 /** Past events arrive in a burst when the stream opens, so rendering is batched. */
@@ -27,38 +27,44 @@ const RENDER_INTERVAL_MS = 200;
 export function useEvents(eventOptions: EventOptions) {
   const [settings] = useState(() => ({ ...eventOptions, since: Date.now() }));
   const isVisible = useDocumentVisibility() === 'visible';
-  const receivedEvents = useRef({
+  const streamStateRef = useRef({
     seen: [] as readonly CloudEvent[],
     after: `${settings.since - settings.lookBackMs}-0`,
   });
   const [seenEvents, setSeen] = useState<readonly CloudEvent[]>([]);
-  const [isLost, setLost] = useState(false);
+  const [isConnectionLost, setConnectionLost] = useState(false);
   const [error, setError] = useState<unknown>();
   useEffect(() => {
     if (!isVisible) return undefined;
-    const { types, cluster, limit, since, filter, onNew } = settings;
+    const { types, cluster, limit, since, filter, onNewEvents } = settings;
     const abortController = new AbortController();
-    let hasNew = false;
+    let hasNewEvents = false;
     const renderTimer = setInterval(() => {
-      setSeen(receivedEvents.current.seen);
-      if (hasNew) onNew?.();
-      hasNew = false;
+      setSeen(streamStateRef.current.seen);
+      if (hasNewEvents) onNewEvents?.();
+      hasNewEvents = false;
     }, RENDER_INTERVAL_MS);
     const fetchEventStream = async (request: Request): Promise<Response> => {
-      const answer = await fetch(request);
-      if (answer.ok) setLost(false);
-      return answer;
+      const response = await fetch(request);
+      if (response.ok) setConnectionLost(false);
+      return response;
     };
     const followEvents = async (): Promise<void> => {
-      const { after } = receivedEvents.current;
-      const options = { types, cluster, after, signal: abortController.signal, onLost: () => setLost(true) };
+      const { after: lastEventId } = streamStateRef.current;
+      const options = {
+        types,
+        cluster,
+        after: lastEventId,
+        signal: abortController.signal,
+        onLost: () => setConnectionLost(true),
+      };
       for await (const { id, event } of events({ url: API_URL, fetch: fetchEventStream }, options)) {
-        receivedEvents.current.after = id;
+        streamStateRef.current.after = id;
         if (filter?.(event) === false) continue;
         // Delivery is at least once, so drop an earlier copy of this event.
-        const otherEvents = receivedEvents.current.seen.filter((each) => each.id !== event.id);
-        receivedEvents.current.seen = [event, ...otherEvents].slice(0, limit);
-        hasNew ||= Date.parse(event.time) >= since;
+        const otherEvents = streamStateRef.current.seen.filter((each) => each.id !== event.id);
+        streamStateRef.current.seen = [event, ...otherEvents].slice(0, limit);
+        hasNewEvents ||= Date.parse(event.time) >= since;
       }
     };
     followEvents().catch(setError);
@@ -67,5 +73,5 @@ export function useEvents(eventOptions: EventOptions) {
       abortController.abort();
     };
   }, [settings, isVisible]);
-  return { seen: seenEvents, isLost, error };
+  return { seen: seenEvents, isLost: isConnectionLost, error };
 }

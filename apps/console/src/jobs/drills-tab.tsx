@@ -2,7 +2,7 @@ import { bodyOf, type components } from '@etcd-kloset/client';
 import { Group, Button, Stack, Text, Title } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
-import { useDrill } from '../ui/actions.ts';
+import { useStartDrill } from '../ui/actions.ts';
 import { api } from '../api/client.ts';
 import { type Cluster } from '../api/clusters.ts';
 import { useHasRole } from '../api/session.ts';
@@ -31,7 +31,7 @@ const STAGES: Readonly<Record<string, string>> = {
 export default function DrillsTab({ cluster: { name, store, status } }: { readonly cluster: Cluster }) {
   const { get } = useUrlFilters();
   const canOperate = useHasRole('operator');
-  const run = useDrill(name);
+  const startDrillMutation = useStartDrill(name);
   const drills = useQuery({
     queryKey: ['clusters', name, 'drills'],
     queryFn: () => bodyOf(api.GET('/v1/clusters/{cluster}/drills', { params: { path: { cluster: name } } })),
@@ -53,7 +53,7 @@ export default function DrillsTab({ cluster: { name, store, status } }: { readon
               ) : (
                 canOperate &&
                 status.newest !== undefined && (
-                  <Button loading={run.isPending} onClick={() => run.mutate()}>
+                  <Button loading={startDrillMutation.isPending} onClick={() => startDrillMutation.mutate()}>
                     {shownDrill?.passed === false ? 'Retry drill' : 'Run drill'}
                   </Button>
                 )

@@ -52,7 +52,7 @@ function JobDetails({ job }: { readonly job: Job }) {
   const { id, cluster, store, state, error, result, attempts, requestedAt, startedAt, finishedAt, retryOf } =
     job;
   const [tone, label] = STATES[state];
-  const retry = useRetryJob();
+  const retryMutation = useRetryJob();
   const canRetry = useHasRole('operator') && (state === 'failed' || state === 'cancelled');
   return (
     <Stack gap="md" maw={920}>
@@ -64,8 +64,10 @@ function JobDetails({ job }: { readonly job: Job }) {
         {canRetry && (
           <Button
             ml="auto"
-            loading={retry.isPending}
-            onClick={() => retry.mutate(id, { onSuccess: (next) => navigate(`/jobs/${next.job.id}`) })}
+            loading={retryMutation.isPending}
+            onClick={() =>
+              retryMutation.mutate(id, { onSuccess: (next) => navigate(`/jobs/${next.job.id}`) })
+            }
           >
             Retry
           </Button>

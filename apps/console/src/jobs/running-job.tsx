@@ -8,7 +8,7 @@ import { Finding } from '../ui/finding.tsx';
 import { formatBytes, formatCount } from '../ui/format.ts';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { Status } from '../ui/status.tsx';
-import { useAction } from '../ui/use-action.ts';
+import { useMutationWithNotification } from '../ui/use-action.ts';
 
 /** The stages of a backup, in order. */
 export const BACKUP_STAGES = {
@@ -23,7 +23,7 @@ export const BACKUP_STAGES = {
 export function RunningJob({ job, withLink = false }: { readonly job: Job; readonly withLink?: boolean }) {
   const canOperate = useHasRole('operator');
   const { id, progress, attempts, dueAt, error } = job;
-  const cancel = useAction(
+  const cancelMutation = useMutationWithNotification(
     () => bodyOf(api.POST('/v1/jobs/{job}/cancel', { params: { path: { job: id } } })),
     () => 'The backup is being cancelled.',
   );
@@ -59,8 +59,8 @@ export function RunningJob({ job, withLink = false }: { readonly job: Job; reado
             <Button
               size="compact-xs"
               variant="default"
-              loading={cancel.isPending}
-              onClick={() => cancel.mutate()}
+              loading={cancelMutation.isPending}
+              onClick={() => cancelMutation.mutate()}
             >
               Cancel
             </Button>

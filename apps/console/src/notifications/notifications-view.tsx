@@ -8,13 +8,13 @@ import { ProblemFindings } from '../problems/problem-finding.tsx';
 import { formatLabels } from '../ui/cluster-labels.ts';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { Finding } from '../ui/finding.tsx';
-import { formatCount, pluralize } from '../ui/format.ts';
+import { formatCount, formatCountWithNoun } from '../ui/format.ts';
 import { usePageTitle } from '../ui/page-title.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { formatTime } from '../ui/time.ts';
-import { useAction } from '../ui/use-action.ts';
+import { useMutationWithNotification } from '../ui/use-action.ts';
 
 type Webhook = components['schemas']['Webhook'];
 
@@ -62,7 +62,7 @@ const DEFAULT_CONTENT: Record<Webhook['format'], string> = {
 
 function WebhookChannel({ channel }: { readonly channel: Webhook }) {
   const { name, format, server, events, clusters, pending, lastSuccessAt, error } = channel;
-  const test = useMutation({
+  const sendTestMutation = useMutation({
     mutationFn: () =>
       bodyOf(api.POST('/v1/webhooks/{webhook}/test', { params: { path: { webhook: name } } })),
   });
@@ -83,8 +83,8 @@ function WebhookChannel({ channel }: { readonly channel: Webhook }) {
           size="compact-sm"
           variant="default"
           flex="none"
-          loading={test.isPending}
-          onClick={() => test.mutate()}
+          loading={sendTestMutation.isPending}
+          onClick={() => sendTestMutation.mutate()}
         >
           Send test
         </Button>
@@ -92,16 +92,16 @@ function WebhookChannel({ channel }: { readonly channel: Webhook }) {
       {error !== undefined && (
         <Finding tone="error" title="Last delivery failed" message={error.message} advice={error.advice} />
       )}
-      {test.error !== null && <ErrorAlert error={test.error} />}
-      {test.data?.delivered === true && (
+      {sendTestMutation.error !== null && <ErrorAlert error={sendTestMutation.error} />}
+      {sendTestMutation.data?.delivered === true && (
         <Finding tone="good" title="Test delivered" message="The receiver accepted the test notification." />
       )}
-      {test.data?.error !== undefined && (
+      {sendTestMutation.data?.error !== undefined && (
         <Finding
           tone="error"
           title="Test failed"
-          message={test.data.error.message}
-          advice={test.data.error.advice}
+          message={sendTestMutation.data.error.message}
+          advice={sendTestMutation.data.error.advice}
         />
       )}
     </Stack>
@@ -113,7 +113,7 @@ function UndeliveredNotifications() {
     queryKey: ['webhooks', 'dead-letters'],
     queryFn: () => bodyOf(api.GET('/v1/webhooks/dead-letters', { params: { query: { limit: 200 } } })),
   });
-  const retry = useAction(
+  const retryMutation = useMutationWithNotification(
     (letter: string) =>
       bodyOf(api.POST('/v1/webhooks/dead-letters/{letter}/retry', { params: { path: { letter } } })),
     () => 'The notification is queued again.',
@@ -133,10 +133,10 @@ function UndeliveredNotifications() {
                 key={id}
                 tone="error"
                 title={`${event.type} for ${escapeInvisibleCharacters(event.subject)}`}
-                message={`${webhook} failed ${pluralize(attempts, 'time')}, last at ${formatTime(failedAt)}: ${error.message}`}
+                message={`${webhook} failed ${formatCountWithNoun(attempts, 'time')}, last at ${formatTime(failedAt)}: ${error.message}`}
                 advice={error.advice}
               >
-                <Button size="compact-sm" variant="default" onClick={() => retry.mutate(id)}>
+                <Button size="compact-sm" variant="default" onClick={() => retryMutation.mutate(id)}>
                   Retry
                 </Button>
               </Finding>

@@ -41,9 +41,11 @@ export function sortClusters(clusters: readonly Cluster[], order?: Order): Clust
   const rankByUrgency = (cluster: Cluster): number =>
     Object.values(STATES).findIndex(({ test }) => test(cluster));
   // A cluster without a verified backup sorts as the oldest.
-  const getBackupTime = ({ status }: Cluster): number => Date.parse(status.newestProven?.time ?? '1970');
-  const rank = order === undefined ? rankByUrgency : order === 'backup' ? getBackupTime : () => 0;
-  return clusters.toSorted((a, b) => rank(a) - rank(b) || compareNatural(a.name, b.name));
+  const getNewestVerifiedBackupMs = ({ status }: Cluster): number =>
+    Date.parse(status.newestProven?.time ?? '1970');
+  const getSortRank =
+    order === undefined ? rankByUrgency : order === 'backup' ? getNewestVerifiedBackupMs : () => 0;
+  return clusters.toSorted((a, b) => getSortRank(a) - getSortRank(b) || compareNatural(a.name, b.name));
 }
 
 /** Whether every word of the search occurs in the name, the store or a label (`team=payments`). */

@@ -15,11 +15,11 @@ export function HealthStatus({ cluster }: ClusterProps) {
 
 /** Shows the age of the cluster's backup with its RPO, such as `3 h ago (RPO 4 h)`. */
 export function BackupAge({ cluster: { status } }: ClusterProps) {
-  const { newestProven, snapshots, rpoSeconds } = status;
+  const { newestProven: newestVerifiedSnapshot, snapshots, rpoSeconds } = status;
   return (
     <>
-      {newestProven !== undefined ? (
-        <RelativeTime time={newestProven.time} />
+      {newestVerifiedSnapshot !== undefined ? (
+        <RelativeTime time={newestVerifiedSnapshot.time} />
       ) : snapshots === undefined ? (
         'unknown'
       ) : (

@@ -61,7 +61,7 @@ interface ClusterRowsProps {
 /** One line for a cluster. Clicking its status opens a second row with the causes and remedies. */
 function ClusterRows({ cluster, problems }: ClusterRowsProps) {
   const { name, status } = cluster;
-  const { health, followed, running, nextRun } = status;
+  const { health, followed: changeLogStatus, running: runningJob, nextRun } = status;
   const [isOpen, setOpen] = useState(false);
   const isHealthUndetermined = health.status === 'unknown' || health.status === 'starting';
   const hasDetails = problems.length > 0 || isHealthUndetermined;
@@ -101,9 +101,9 @@ function ClusterRows({ cluster, problems }: ClusterRowsProps) {
         <td className="dim">
           {cluster.followSeconds === undefined
             ? 'off'
-            : followed === undefined
+            : changeLogStatus === undefined
               ? 'unknown'
-              : `${formatDuration(followed.behindSeconds)} behind`}
+              : `${formatDuration(changeLogStatus.behindSeconds)} behind`}
         </td>
         <td>
           <HourlyBackupBars hours={status.recentHours} />
@@ -112,8 +112,8 @@ function ClusterRows({ cluster, problems }: ClusterRowsProps) {
           <LastDrill cluster={cluster} />
         </td>
         <td className="dim">
-          {running !== undefined ? (
-            <Status tone="busy">{running.state === 'running' ? 'running' : 'queued'}</Status>
+          {runningJob !== undefined ? (
+            <Status tone="busy">{runningJob.state === 'running' ? 'running' : 'queued'}</Status>
           ) : cluster.schedule?.paused === true ? (
             'paused'
           ) : nextRun === undefined ? (

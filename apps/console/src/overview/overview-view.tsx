@@ -48,7 +48,7 @@ export function OverviewView() {
               <Group justify="center">{addButton}</Group>
             </Card>
           ) : (
-            <FilteredClusters all={allClusters} problems={problems} />
+            <FilteredClusters allClusters={allClusters} problems={problems} />
           )
         }
       </QueryResult>
@@ -59,29 +59,29 @@ export function OverviewView() {
 const FIRST_SCREEN_ROWS = 30;
 
 interface FilteredClustersProps {
-  readonly all: readonly Cluster[];
+  readonly allClusters: readonly Cluster[];
   readonly problems: readonly Problem[];
 }
 
-function FilteredClusters({ all, problems }: FilteredClustersProps) {
+function FilteredClusters({ allClusters, problems }: FilteredClustersProps) {
   const filters = useUrlFilters();
   const search = useDeferredValue(filters.get('search'));
   const order = filters.get('order') in ORDERS ? (filters.get('order') as Order) : undefined;
-  const matchingClusters = all.filter((cluster) => matchesSearch(cluster, search));
-  const state = filters.get('state');
+  const matchingClusters = allClusters.filter((cluster) => matchesSearch(cluster, search));
+  const healthFilter = filters.get('state');
   const shownClusters = useStableClusterOrder(matchingClusters, order).filter(
-    state in STATES ? STATES[state as keyof typeof STATES].test : () => true,
+    healthFilter in STATES ? STATES[healthFilter as keyof typeof STATES].test : () => true,
   );
   // The first render has only one screen of rows. The others follow in a deferred render.
-  const limit = useDeferredValue(Infinity, FIRST_SCREEN_ROWS);
-  const labels = [...new Set(all.flatMap((cluster) => Object.keys(cluster.labels)))].sort();
-  const group = filters.get('group');
+  const renderedRowLimit = useDeferredValue(Infinity, FIRST_SCREEN_ROWS);
+  const labelNames = [...new Set(allClusters.flatMap((cluster) => Object.keys(cluster.labels)))].sort();
+  const groupingLabel = filters.get('group');
   return (
     <>
       <Group gap="sm" align="end" justify="space-between">
         <HealthFilterButtons
           clusters={matchingClusters}
-          selected={state}
+          selected={healthFilter}
           onSelect={(next) => filters.set({ state: next })}
         />
         <Group gap="sm" align="end">
@@ -93,13 +93,18 @@ function FilteredClusters({ all, problems }: FilteredClustersProps) {
             onChange={(event) => filters.set({ search: event.currentTarget.value })}
             w={{ base: '100%', xs: 220 }}
           />
-          <FilterSelect name="order" label="Sort by" none="Urgency" options={Object.entries(ORDERS)} />
-          {labels.length > 0 && (
+          <FilterSelect
+            name="order"
+            label="Sort by"
+            noFilterLabel="Urgency"
+            options={Object.entries(ORDERS)}
+          />
+          {labelNames.length > 0 && (
             <FilterSelect
               name="group"
               label="Group by"
-              none="None"
-              options={labels.map((label) => [label, label])}
+              noFilterLabel="None"
+              options={labelNames.map((label) => [label, label])}
             />
           )}
         </Group>
@@ -112,7 +117,10 @@ function FilteredClusters({ all, problems }: FilteredClustersProps) {
         </Empty>
       ) : (
         <ClustersTable
-          groups={groupByLabel(group === '' ? shownClusters.slice(0, limit) : shownClusters, group)}
+          groups={groupByLabel(
+            groupingLabel === '' ? shownClusters.slice(0, renderedRowLimit) : shownClusters,
+            groupingLabel,
+          )}
           problems={problems}
         />
       )}
@@ -128,7 +136,7 @@ interface StateCountsProps {
 
 /** The number of clusters in each state. Each count is also a filter. */
 function HealthFilterButtons({ clusters, selected, onSelect }: StateCountsProps) {
-  const counts = [
+  const healthFilterOptions = [
     { state: '', tone: undefined, title: 'All', count: clusters.length },
     ...Object.entries(STATES).map(([state, { tone, title, test }]) => ({
       state,
@@ -139,7 +147,7 @@ function HealthFilterButtons({ clusters, selected, onSelect }: StateCountsProps)
   ];
   return (
     <Group gap="xs" role="group" aria-label="Filter by status">
-      {counts
+      {healthFilterOptions
         .filter(({ state, count }) => count > 0 || state === selected || state === '')
         .map(({ state, tone, title, count }) => (
           <Button
@@ -166,10 +174,10 @@ function useStableClusterOrder(clusters: readonly Cluster[], order: Order | unde
   const isIdle = useIdle(IDLE_MS, { initialState: false });
   const sortedClusters = sortClusters(clusters, order);
   const names = sortedClusters.map(({ name }) => name);
-  const [frozenOrder, setFrozen] = useState({ order, names });
+  const [frozenOrder, setFrozenOrder] = useState({ order, names });
   const shouldSortAgain =
     frozenOrder.order !== order || (isIdle && frozenOrder.names.join('\n') !== names.join('\n'));
-  if (shouldSortAgain) setFrozen({ order, names });
+  if (shouldSortAgain) setFrozenOrder({ order, names });
   const positions = new Map((shouldSortAgain ? names : frozenOrder.names).map((name, at) => [name, at]));
   const getSortPosition = ({ name }: Cluster): number => positions.get(name) ?? positions.size;
   return sortedClusters.sort((a, b) => getSortPosition(a) - getSortPosition(b));

@@ -9,10 +9,10 @@ import { type Problem } from '../api/problems.ts';
 import { useHasRole } from '../api/session.ts';
 import { buildMassDeletionPath } from '../deleted/mass-deletion.ts';
 import { buildRestorePagePath } from '../snapshot/restore-point.ts';
-import { useBackUp, useDrill, useMaintenanceTask, useSetSchedulePaused } from '../ui/actions.ts';
+import { useBackUp, useStartDrill, useRunMaintenanceTask, useSetSchedulePaused } from '../ui/actions.ts';
 import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
-import { useAction } from '../ui/use-action.ts';
+import { useMutationWithNotification } from '../ui/use-action.ts';
 
 interface ProblemProps {
   readonly problem: Problem;
@@ -23,7 +23,9 @@ interface ProblemProps {
 export function ProblemActions(props: ProblemProps) {
   const [location] = useLocation();
   const { action, clusters } = props.problem;
-  const isAllowed = useHasRole(action === 'accept-retention' || action === 'check' ? 'admin' : 'operator');
+  const canApplyRemedy = useHasRole(
+    action === 'accept-retention' || action === 'check' ? 'admin' : 'operator',
+  );
   const Remedy = action && REMEDIES[action];
   return (
     <>
@@ -34,7 +36,7 @@ export function ProblemActions(props: ProblemProps) {
             {label}
           </Button>
         ))}
-      {isAllowed && Remedy !== undefined && clusters[0] !== undefined && (
+      {canApplyRemedy && Remedy !== undefined && clusters[0] !== undefined && (
         <Remedy {...props} name={clusters[0]} />
       )}
     </>
@@ -106,36 +108,40 @@ function RemedyButton({ label, name, action, color }: RemedyButtonProps) {
 }
 
 function BackUpNowButton({ name, cluster }: RemedyProps) {
-  const backUp = useBackUp(name);
+  const backupMutation = useBackUp(name);
   return (
-    cluster?.status.running === undefined && <RemedyButton label="Back up now" name={name} action={backUp} />
+    cluster?.status.running === undefined && (
+      <RemedyButton label="Back up now" name={name} action={backupMutation} />
+    )
   );
 }
 
 /** Requires a second click, because after the confirmation `latest` refers to the snapshots of the new cluster. */
 function ConfirmNewClusterButton({ name }: RemedyProps) {
   const [isConfirming, setConfirming] = useState(false);
-  const backUp = useBackUp(name, { newCluster: true });
-  const toggle = (
+  const backupMutation = useBackUp(name, { newCluster: true });
+  const confirmationToggleButton = (
     <Button size="compact-sm" variant="default" onClick={() => setConfirming(!isConfirming)}>
       {isConfirming ? 'Cancel' : 'It is a new cluster…'}
     </Button>
   );
   return (
     <>
-      {isConfirming && <RemedyButton label="Confirm and back up" name={name} action={backUp} color="red.9" />}
-      {toggle}
+      {isConfirming && (
+        <RemedyButton label="Confirm and back up" name={name} action={backupMutation} color="red.9" />
+      )}
+      {confirmationToggleButton}
     </>
   );
 }
 
 function AcknowledgeButton({ name, problem }: RemedyProps) {
   const request = { params: { path: { cluster: name } }, body: { problem: problem.id } };
-  const acknowledge = useAction(
+  const acknowledgeMutation = useMutationWithNotification(
     () => bodyOf(api.POST('/v1/clusters/{cluster}/acknowledgements', request)),
     () => 'The problem is acknowledged.',
   );
-  return <RemedyButton label="Acknowledge" name={name} action={acknowledge} />;
+  return <RemedyButton label="Acknowledge" name={name} action={acknowledgeMutation} />;
 }
 
 /** Accepts the snapshots that existed when the problem was shown, and no later ones. */
@@ -146,7 +152,7 @@ function AcceptRetentionButton({ name, problem: { store } }: RemedyProps) {
     queryFn: () =>
       bodyOf(api.GET('/v1/clusters/{cluster}/retention', { params: { path, query: { store, limit: 1 } } })),
   });
-  const accept = useAction(
+  const acceptRetentionMutation = useMutationWithNotification(
     () =>
       bodyOf(
         api.POST('/v1/clusters/{cluster}/retention/accept', {
@@ -159,16 +165,20 @@ function AcceptRetentionButton({ name, problem: { store } }: RemedyProps) {
         ? 'Retention is resumed.'
         : 'The request is queued. The maintenance worker will resume retention.',
   );
-  return data?.newest !== undefined && <RemedyButton label="Accept snapshots" name={name} action={accept} />;
+  return (
+    data?.newest !== undefined && (
+      <RemedyButton label="Accept snapshots" name={name} action={acceptRetentionMutation} />
+    )
+  );
 }
 
 function RunDrillButton({ name, problem }: RemedyProps) {
-  return <RemedyButton label="Run drill" name={name} action={useDrill(name, problem.store)} />;
+  return <RemedyButton label="Run drill" name={name} action={useStartDrill(name, problem.store)} />;
 }
 
 function CheckStoreButton({ name, problem }: RemedyProps) {
   return (
-    <RemedyButton label="Check again" name={name} action={useMaintenanceTask(problem.store!, 'check')} />
+    <RemedyButton label="Check again" name={name} action={useRunMaintenanceTask(problem.store!, 'check')} />
   );
 }
 

@@ -21,12 +21,12 @@ const TITLES: Record<CommandName, string> = {
 
 interface CliCommandsProps {
   readonly point: RestorePoint;
-  readonly names: readonly CommandName[];
+  readonly commandNames: readonly CommandName[];
   readonly query?: Omit<Query, 'cluster' | 'store'>;
 }
 
 /** Shows the equivalent CLI commands when the user or the API is not allowed to decrypt a snapshot. */
-export function CliCommands({ point, names, query }: CliCommandsProps) {
+export function CliCommands({ point, commandNames, query }: CliCommandsProps) {
   const { id, cluster, store, atRevision: revision } = point;
   const { hasOwnerKey } = useStorePermissions(point);
   const commands = useQuery({
@@ -48,7 +48,7 @@ export function CliCommands({ point, names, query }: CliCommandsProps) {
       </Text>
       <QueryResult query={commands}>
         {({ commands: commandTexts }) =>
-          names.map((name) => {
+          commandNames.map((name) => {
             const text = commandTexts[name];
             return (
               text !== undefined && (

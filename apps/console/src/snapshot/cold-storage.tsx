@@ -30,9 +30,9 @@ export const thawQuery = ({ id, cluster, store }: RestorePoint) =>
 /** Offers to retrieve a snapshot from cold storage. Renders nothing if the snapshot is readable. */
 export function ColdStorageRetrieval({ point }: { readonly point: RestorePoint }) {
   const { id, cluster, store } = point;
-  const state = useQuery({ ...thawQuery(point), enabled: useHasRole('operator') });
+  const retrievalStatusQuery = useQuery({ ...thawQuery(point), enabled: useHasRole('operator') });
   const [selectedTier, setSelected] = useState<Tier['tier']>('standard');
-  const thaw = useMutation({
+  const startRetrievalMutation = useMutation({
     mutationFn: () =>
       bodyOf(
         api.POST('/v1/snapshots/{snapshot}/thaw', {
@@ -42,8 +42,8 @@ export function ColdStorageRetrieval({ point }: { readonly point: RestorePoint }
       ),
     onSuccess: (answer) => queries.setQueryData(thawQuery(point).queryKey, answer),
   });
-  if (state.data === undefined || state.data.readable) return undefined;
-  const { frozen, thawing, tiers, job } = state.data;
+  if (retrievalStatusQuery.data === undefined || retrievalStatusQuery.data.readable) return undefined;
+  const { frozen, thawing, tiers, job } = retrievalStatusQuery.data;
   const isRetrieving =
     frozen.objects === 0 || (job !== undefined && !['completed', 'failed'].includes(job.state));
   if (isRetrieving) {
@@ -74,9 +74,9 @@ export function ColdStorageRetrieval({ point }: { readonly point: RestorePoint }
               ))}
           </Stack>
         </Radio.Group>
-        {thaw.error !== null && <ErrorAlert error={thaw.error} />}
+        {startRetrievalMutation.error !== null && <ErrorAlert error={startRetrievalMutation.error} />}
         <Group>
-          <Button loading={thaw.isPending} onClick={() => thaw.mutate()}>
+          <Button loading={startRetrievalMutation.isPending} onClick={() => startRetrievalMutation.mutate()}>
             Retrieve for 7 days
           </Button>
         </Group>
@@ -86,13 +86,13 @@ export function ColdStorageRetrieval({ point }: { readonly point: RestorePoint }
 }
 
 function describeTier({ tier, usualMs, cost }: Tier): string {
-  const time =
+  const durationSuffix =
     usualMs === undefined
       ? ''
       : `, usually ${formatDuration(usualMs.least / 1000)} to ${formatDuration(usualMs.most / 1000)}`;
-  const price =
+  const priceSuffix =
     cost === undefined
       ? ''
       : `, about ${cost.total.toFixed(2)} ${cost.currency} (prices as of ${cost.prices.asOf})`;
-  return `${tier}${time}${price}`;
+  return `${tier}${durationSuffix}${priceSuffix}`;
 }

@@ -4,7 +4,7 @@ import { api } from '../api/client.ts';
 import { useHasRole } from '../api/session.ts';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { Status, type Tone } from '../ui/status.tsx';
-import { useAction } from '../ui/use-action.ts';
+import { useMutationWithNotification } from '../ui/use-action.ts';
 import { type SnapshotRecord } from './restore-point.ts';
 
 type Copy = components['schemas']['Copy'];
@@ -80,7 +80,7 @@ function CopyStatusRow({ record, copy }: { readonly record: SnapshotRecord; read
 
 function RetryCopyButton({ record, store }: { readonly record: SnapshotRecord; readonly store: string }) {
   const { id, cluster } = record;
-  const retry = useAction(
+  const retryMutation = useMutationWithNotification(
     () =>
       bodyOf(
         api.POST('/v1/snapshots/{snapshot}/copies/{store}/retry', {
@@ -90,7 +90,12 @@ function RetryCopyButton({ record, store }: { readonly record: SnapshotRecord; r
     () => `The copy to ${store} is queued.`,
   );
   return (
-    <Button size="compact-xs" variant="default" loading={retry.isPending} onClick={() => retry.mutate()}>
+    <Button
+      size="compact-xs"
+      variant="default"
+      loading={retryMutation.isPending}
+      onClick={() => retryMutation.mutate()}
+    >
       Copy now
     </Button>
   );

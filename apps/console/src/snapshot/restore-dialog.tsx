@@ -5,7 +5,7 @@ import { useState } from 'react';
 import { api } from '../api/client.ts';
 import { Command } from '../ui/command.tsx';
 import { Finding } from '../ui/finding.tsx';
-import { formatCount, pluralize } from '../ui/format.ts';
+import { formatCount, formatCountWithNoun } from '../ui/format.ts';
 import { escapeInvisibleCharacters, formatResource } from '../ui/printable.ts';
 import { QueryResult } from '../ui/query-result.tsx';
 import { type Tone } from '../ui/status.tsx';
@@ -30,7 +30,7 @@ interface RestoreDialogProps {
   /** Whether the user has already revealed the Secret that is being restored. */
   readonly withSecrets?: boolean;
   /** What the caller's selection leaves out. */
-  readonly omission?: string | undefined;
+  readonly omissionNote?: string | undefined;
   readonly onClose: () => void;
 }
 
@@ -40,17 +40,17 @@ const RECREATABLE: Record<Recreatable, string> = {
 };
 
 /** Offers objects as a manifest, and lists what the file contains and omits. The console never writes to a cluster. */
-export function RestoreDialog({ sources, withSecrets = false, omission, onClose }: RestoreDialogProps) {
+export function RestoreDialog({ sources, withSecrets = false, omissionNote, onClose }: RestoreDialogProps) {
   const { cluster, store } = sources[0]!.point;
   const { canShowSecrets } = useStorePermissions({ store });
   const [showSecrets, setShowSecrets] = useState(withSecrets);
   const [includesOwnedObjects, setIncludesOwnedObjects] = useState(false);
-  const [recreate, setRecreate] = useState<readonly Recreatable[]>([]);
+  const [resourcesToRecreate, setResourcesToRecreate] = useState<readonly Recreatable[]>([]);
   const body = {
     store,
     all: includesOwnedObjects,
     showSecrets,
-    recreate: [...recreate],
+    recreate: [...resourcesToRecreate],
     sources: sources.map(({ point, keys, deleted = false }) => ({
       snapshot: point.id,
       revision: point.atRevision,
@@ -58,7 +58,7 @@ export function RestoreDialog({ sources, withSecrets = false, omission, onClose 
       deleted,
     })),
   };
-  const manifest = useQuery({
+  const manifestQuery = useQuery({
     queryKey: ['manifests', cluster, body],
     queryFn: () =>
       bodyOf(api.POST('/v1/clusters/{cluster}/manifests', { params: { path: { cluster } }, body })),
@@ -99,19 +99,19 @@ export function RestoreDialog({ sources, withSecrets = false, omission, onClose 
               key={name}
               label={`Recreate ${name}`}
               description={RECREATABLE[name]}
-              checked={recreate.includes(name)}
+              checked={resourcesToRecreate.includes(name)}
               onChange={(event) =>
-                setRecreate(
+                setResourcesToRecreate(
                   event.currentTarget.checked
-                    ? [...recreate, name]
-                    : recreate.filter((each) => each !== name),
+                    ? [...resourcesToRecreate, name]
+                    : resourcesToRecreate.filter((each) => each !== name),
                 )
               }
             />
           ))}
         </Group>
-        {omission !== undefined && <Finding tone="none" title="Not selected" message={omission} />}
-        <QueryResult query={manifest}>
+        {omissionNote !== undefined && <Finding tone="none" title="Not selected" message={omissionNote} />}
+        <QueryResult query={manifestQuery}>
           {(loadedManifest) => <ManifestContents manifest={loadedManifest} />}
         </QueryResult>
       </Stack>
@@ -144,7 +144,7 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
     <>
       <Finding
         tone={included.length > 0 ? 'good' : 'error'}
-        title={`The download contains ${formatCount(included.length)} of ${pluralize(included.length + leftOut.length, 'selected object')}`}
+        title={`The download contains ${formatCount(included.length)} of ${formatCountWithNoun(included.length + leftOut.length, 'selected object')}`}
         message={
           included.length > 0
             ? formatCountsByKind(included)
@@ -160,7 +160,7 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
             <Finding
               key={reason}
               tone={tone}
-              title={`${pluralize(entries.length, singularNoun)} left out`}
+              title={`${formatCountWithNoun(entries.length, singularNoun)} left out`}
               message={
                 reason === 'secret' ? 'Workloads may not start without them.' : formatCountsByKind(entries)
               }
@@ -189,7 +189,7 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
         <>
           <Group>
             <Button data-autofocus onClick={() => downloadFile(yaml, file)}>
-              Download {pluralize(included.length, 'object')}
+              Download {formatCountWithNoun(included.length, 'object')}
             </Button>
           </Group>
           {commands.freeVolumes.length > 0 && (
@@ -228,8 +228,8 @@ function adaptCliRemarkToDialog(text: string): string {
 
 /** `configmaps: 2, services: 1`. */
 function formatCountsByKind(entries: readonly Entry[]): string {
-  const kinds = Map.groupBy(entries, ({ resource, group }) => formatResource(resource, group));
-  return Array.from(kinds, ([kind, { length }]) => `${kind}: ${formatCount(length)}`).join(', ');
+  const entriesByKind = Map.groupBy(entries, ({ resource, group }) => formatResource(resource, group));
+  return Array.from(entriesByKind, ([kind, { length }]) => `${kind}: ${formatCount(length)}`).join(', ');
 }
 
 function EntryList({ label, entries }: { readonly label: string; readonly entries: readonly Entry[] }) {

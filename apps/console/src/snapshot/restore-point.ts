@@ -26,11 +26,11 @@ export const NEWEST_WRITE: PointChoice = { snapshot: 'latest', time: 'now' };
 
 export type ResolvedPoint = components['schemas']['RestorePoint'] & RestorePoint;
 
-export const restorePointQuery = (cluster: string, store: string | undefined, choice: PointChoice) =>
+export const restorePointQuery = (cluster: string, store: string | undefined, requestedPoint: PointChoice) =>
   queryOptions({
-    queryKey: ['restore-point', cluster, store, choice],
+    queryKey: ['restore-point', cluster, store, requestedPoint],
     queryFn: async (): Promise<ResolvedPoint> => {
-      const params = { path: { cluster }, query: { store, ...choice } };
+      const params = { path: { cluster }, query: { store, ...requestedPoint } };
       const point = await bodyOf(api.GET('/v1/clusters/{cluster}/restore-point', { params }));
       return { ...point, id: point.snapshot, atRevision: point.isSnapshot ? undefined : point.revision };
     },

@@ -2,10 +2,10 @@ import { bodyOf, itemsOf } from '@etcd-kloset/client';
 import { Button, Group, Text } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
-import { useDrill, usePin } from '../ui/actions.ts';
+import { useStartDrill, usePinSnapshot } from '../ui/actions.ts';
 import { api, API_URL } from '../api/client.ts';
 import { useHasRole } from '../api/session.ts';
-import { useAction } from '../ui/use-action.ts';
+import { useMutationWithNotification } from '../ui/use-action.ts';
 import { thawQuery } from './cold-storage.tsx';
 import {
   type RestorePoint,
@@ -20,8 +20,8 @@ export function SnapshotActions({ record }: { readonly record: SnapshotRecord })
   const { id, cluster, store } = record;
   const [canPin, canUnpin] = [useHasRole('operator'), useHasRole('admin')];
   const { canDownload } = useStorePermissions(record);
-  const thaw = useQuery({ ...thawQuery(record), enabled: canDownload });
-  const retention = useQuery({
+  const retrievalStatusQuery = useQuery({ ...thawQuery(record), enabled: canDownload });
+  const retentionDecisionQuery = useQuery({
     queryKey: ['retention', id, 'retention', store],
     queryFn: () => findRetentionDecision(record),
     // The request fails for a cluster that was removed, and retrying would not help.
@@ -32,22 +32,22 @@ export function SnapshotActions({ record }: { readonly record: SnapshotRecord })
     queryFn: () => bodyOf(api.GET('/v1/snapshots', { params: { query: { cluster, store, limit: 1 } } })),
   });
   const query = { cluster, store };
-  const isPinned = retention.data?.reasons.includes('pinned') ?? false;
-  const pin = usePin();
-  const unpin = useAction(
+  const isPinned = retentionDecisionQuery.data?.reasons.includes('pinned') ?? false;
+  const pinMutation = usePinSnapshot();
+  const unpinMutation = useMutationWithNotification(
     () => bodyOf(api.POST('/v1/snapshots/{snapshot}/unpin', { params: { path: { snapshot: id }, query } })),
     ({ state }) =>
       state === 'done'
         ? 'The snapshot is unpinned. The retention rules apply to it again.'
         : 'The request is queued. The maintenance worker will unpin the snapshot.',
   );
-  const drill = useDrill(cluster, store);
+  const startDrillMutation = useStartDrill(cluster, store);
   return (
     <Group gap="sm">
       <Button component={Link} href={buildRestorePagePath(record)}>
         Restore cluster…
       </Button>
-      {canDownload && thaw.data?.readable !== false && (
+      {canDownload && retrievalStatusQuery.data?.readable !== false && (
         <Button
           component="a"
           variant="default"
@@ -58,23 +58,27 @@ export function SnapshotActions({ record }: { readonly record: SnapshotRecord })
         </Button>
       )}
       {canPin && latestSnapshotQuery.data?.items[0]?.id === id && (
-        <Button variant="default" loading={drill.isPending} onClick={() => drill.mutate()}>
+        <Button
+          variant="default"
+          loading={startDrillMutation.isPending}
+          onClick={() => startDrillMutation.mutate()}
+        >
           Run drill
         </Button>
       )}
       {canPin && !isPinned && (
-        <Button variant="default" loading={pin.isPending} onClick={() => pin.mutate(record)}>
+        <Button variant="default" loading={pinMutation.isPending} onClick={() => pinMutation.mutate(record)}>
           Pin
         </Button>
       )}
       {canUnpin && isPinned && (
-        <Button variant="default" loading={unpin.isPending} onClick={() => unpin.mutate()}>
+        <Button variant="default" loading={unpinMutation.isPending} onClick={() => unpinMutation.mutate()}>
           Unpin
         </Button>
       )}
-      {retention.data !== undefined && retention.data !== null && (
+      {retentionDecisionQuery.data !== undefined && retentionDecisionQuery.data !== null && (
         <Text size="sm" c="dimmed">
-          {describeRetention(retention.data)}
+          {describeRetention(retentionDecisionQuery.data)}
         </Text>
       )}
     </Group>

@@ -2,7 +2,7 @@ import { Anchor, Card, DataList, SimpleGrid, Stack, Table, Text, Title } from '@
 import { type ReactNode } from 'react';
 import { Link } from 'wouter';
 import { Finding, type FindingProps } from '../ui/finding.tsx';
-import { formatBytes, formatCount, formatDuration, pluralize } from '../ui/format.ts';
+import { formatBytes, formatCount, formatDuration, formatCountWithNoun } from '../ui/format.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { ColdStorageRetrieval } from './cold-storage.tsx';
 import { SnapshotCopyList } from './copies.tsx';
@@ -44,7 +44,7 @@ export function SnapshotDetails({ record }: { readonly record: SnapshotRecord })
 
 /** Lists the problems that a user should know about before restoring the snapshot. */
 function listSnapshotFindings(record: SnapshotRecord): FindingProps[] {
-  const { warnings, encoding, opaqueReason, endedKeys, etcd } = record;
+  const { warnings, encoding, opaqueReason, endedKeys: usesRevokedKey, etcd } = record;
   const findings: FindingProps[] = etcd.alarms.map(({ alarm, memberId }) => ({
     tone: 'error',
     title: alarm,
@@ -54,7 +54,7 @@ function listSnapshotFindings(record: SnapshotRecord): FindingProps[] {
         ? 'etcd was rejecting writes. Find the large prefixes below, then compact, defragment and disarm the alarm.'
         : 'That member’s data differed from the others. Replace the member.',
   }));
-  if (endedKeys === true)
+  if (usesRevokedKey === true)
     findings.push({
       tone: 'error',
       title: 'Retired key',
@@ -96,7 +96,7 @@ function SnapshotFacts({ record }: { readonly record: SnapshotRecord }) {
       'etcd',
       source === 'file'
         ? 'imported from a file'
-        : `${etcd.version ?? 'unknown version'}, ${pluralize(etcd.members.length, 'member')}`,
+        : `${etcd.version ?? 'unknown version'}, ${formatCountWithNoun(etcd.members.length, 'member')}`,
     ],
   ];
   if (parent !== undefined)

@@ -31,13 +31,13 @@ export default function SnapshotView({ snapshot, tab = '' }: SnapshotViewProps) 
   const { get } = useUrlFilters();
   const store = get('store') || undefined;
   // A link may name only the snapshot. Its record then supplies the cluster.
-  const record = useQuery({ ...snapshotQuery(snapshot, { store }), enabled: get('cluster') === '' });
-  const choice = parsePointChoice(snapshot, get('time'), get('revision'));
+  const recordQuery = useQuery({ ...snapshotQuery(snapshot, { store }), enabled: get('cluster') === '' });
+  const requestedPoint = parsePointChoice(snapshot, get('time'), get('revision'));
   const renderPage = (cluster: string) => (
-    <RestorePointPage cluster={cluster} store={store} choice={choice} tab={tab} />
+    <RestorePointPage cluster={cluster} store={store} choice={requestedPoint} tab={tab} />
   );
   if (get('cluster') !== '') return renderPage(get('cluster'));
-  return <QueryResult query={record}>{({ cluster }) => renderPage(cluster)}</QueryResult>;
+  return <QueryResult query={recordQuery}>{({ cluster }) => renderPage(cluster)}</QueryResult>;
 }
 
 interface PointPageProps {
@@ -47,13 +47,13 @@ interface PointPageProps {
   readonly tab: string;
 }
 
-function RestorePointPage({ cluster, store, choice, tab }: PointPageProps) {
-  const query = useQuery(restorePointQuery(cluster, store, choice));
+function RestorePointPage({ cluster, store, choice: requestedPoint, tab }: PointPageProps) {
+  const query = useQuery(restorePointQuery(cluster, store, requestedPoint));
   const { data: point } = query;
   const { get } = useUrlFilters();
   const title = tab === 'keys' ? 'Browse' : tab === 'diff' ? 'Compare' : 'Snapshot';
   usePageTitle(`${title} · ${cluster}`);
-  const buildTabPath = (target: 'keys' | 'diff', { snapshot: id, time, revision } = choice): string =>
+  const buildTabPath = (target: 'keys' | 'diff', { snapshot: id, time, revision } = requestedPoint): string =>
     buildSnapshotPath({ id, cluster, store, atRevision: revision }, target, { time });
   const navigateToPoint = (next: PointChoice): void => {
     const keptParameters = Object.fromEntries(
@@ -78,7 +78,7 @@ function RestorePointPage({ cluster, store, choice, tab }: PointPageProps) {
         label="Restore point"
         tabs={[
           [
-            buildSnapshotPath({ id: point?.id ?? choice.snapshot, cluster, store }),
+            buildSnapshotPath({ id: point?.id ?? requestedPoint.snapshot, cluster, store }),
             point?.isSnapshot === false ? 'Base snapshot' : 'Snapshot',
             tab === '',
           ],
@@ -91,13 +91,13 @@ function RestorePointPage({ cluster, store, choice, tab }: PointPageProps) {
           label="Restore point"
           cluster={cluster}
           store={store}
-          value={choice}
+          value={requestedPoint}
           onChange={navigateToPoint}
         />
       )}
       <Suspense fallback={<Loading />}>
         {tab === '' ? (
-          <SnapshotTab snapshot={choice.snapshot} cluster={cluster} store={store} />
+          <SnapshotTab snapshot={requestedPoint.snapshot} cluster={cluster} store={store} />
         ) : tab === 'keys' ? (
           <QueryResult query={query}>
             {(resolvedPoint) => (
@@ -105,7 +105,7 @@ function RestorePointPage({ cluster, store, choice, tab }: PointPageProps) {
             )}
           </QueryResult>
         ) : tab === 'diff' ? (
-          <ChangesView cluster={cluster} store={store} choice={choice} />
+          <ChangesView cluster={cluster} store={store} choice={requestedPoint} />
         ) : (
           <NotFound />
         )}
@@ -119,9 +119,9 @@ function SnapshotTab({
   cluster,
   store,
 }: { readonly snapshot: string } & Pick<PointPageProps, 'cluster' | 'store'>) {
-  const record = useQuery(snapshotQuery(snapshot, { cluster, store }));
+  const recordQuery = useQuery(snapshotQuery(snapshot, { cluster, store }));
   return (
-    <QueryResult query={record}>
+    <QueryResult query={recordQuery}>
       {(loadedRecord) => <SnapshotDetails key={loadedRecord.id} record={loadedRecord} />}
     </QueryResult>
   );

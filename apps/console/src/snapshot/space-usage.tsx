@@ -5,7 +5,7 @@ import { useState } from 'react';
 import { Link } from 'wouter';
 import { api } from '../api/client.ts';
 import { useHasRole } from '../api/session.ts';
-import { formatBytes, formatCount, pluralize } from '../ui/format.ts';
+import { formatBytes, formatCount, formatCountWithNoun } from '../ui/format.ts';
 import { toKey, formatKey } from '../ui/printable.ts';
 import { QueryResult } from '../ui/query-result.tsx';
 import { CliCommands } from './cli-commands.tsx';
@@ -51,7 +51,7 @@ export function SpaceUsage({ record }: { readonly record: SnapshotRecord }) {
           </QueryResult>
         )
       ) : (
-        <CliCommands point={record} names={['levels']} />
+        <CliCommands point={record} commandNames={['levels']} />
       )}
     </Stack>
   );
@@ -91,7 +91,7 @@ function UsageBars({ parts: prefixUsages, point, isLinked }: BarsProps) {
                   </Text>
                 )}{' '}
                 <Text span size="xs" c="dimmed">
-                  {pluralize(keys, 'key')}
+                  {formatCountWithNoun(keys, 'key')}
                 </Text>
                 <Progress value={(100 * bytes) / largestBytes} size={6} mt={2} aria-hidden />
               </Table.Td>
@@ -132,18 +132,20 @@ async function fetchPrefixSizesOfAllVersions({ id, cluster, store }: RestorePoin
 }
 
 async function fetchPrefixSizesOfCurrentValues({ id, cluster, store }: RestorePoint): Promise<PrefixUsage[]> {
-  const parts: PrefixUsage[] = [];
+  const prefixUsages: PrefixUsage[] = [];
   const fetchPage = (cursor: string | undefined) =>
     api.GET('/v1/snapshots/{snapshot}/levels', {
       params: { path: { snapshot: id }, query: { cluster, store, limit: PREFIX_PAGE_SIZE, cursor } },
     });
-  for await (const level of itemsOf(fetchPage)) {
+  for await (const keyOrFolder of itemsOf(fetchPage)) {
     const key =
-      'version' in level ? toKey(level.key, level.keyBase64) : toKey(level.prefix, level.prefixBase64);
-    const keys = 'version' in level ? 1 : level.keys;
-    parts.push({ prefix: key.text, name: formatKey(key), keys, bytes: level.size });
+      'version' in keyOrFolder
+        ? toKey(keyOrFolder.key, keyOrFolder.keyBase64)
+        : toKey(keyOrFolder.prefix, keyOrFolder.prefixBase64);
+    const keyCount = 'version' in keyOrFolder ? 1 : keyOrFolder.keys;
+    prefixUsages.push({ prefix: key.text, name: formatKey(key), keys: keyCount, bytes: keyOrFolder.size });
     // Stop early if the top level has thousands of entries. The key browser shows the rest.
-    if (parts.length >= 5 * PREFIX_PAGE_SIZE) break;
+    if (prefixUsages.length >= 5 * PREFIX_PAGE_SIZE) break;
   }
-  return parts.sort((a, b) => b.bytes - a.bytes);
+  return prefixUsages.sort((a, b) => b.bytes - a.bytes);
 }

@@ -73,7 +73,7 @@ function toFileName(name: string, extension: string): string {
 
 /** Starts a browser download of the content. */
 export function downloadFile(content: BlobPart, name: string): void {
-  const address = URL.createObjectURL(new Blob([content]));
-  Object.assign(document.createElement('a'), { href: address, download: name }).click();
-  URL.revokeObjectURL(address);
+  const blobUrl = URL.createObjectURL(new Blob([content]));
+  Object.assign(document.createElement('a'), { href: blobUrl, download: name }).click();
+  URL.revokeObjectURL(blobUrl);
 }

@@ -21,10 +21,10 @@ export default function SnapshotsView() {
     FILTERS.map((name) => [name, filters.get(name)]),
   ) as SnapshotFilters;
   // Changing a filter returns to the first page.
-  const setFilter = (name: keyof SnapshotFilters) => (value: string | null) =>
+  const createFilterSetter = (name: keyof SnapshotFilters) => (value: string | null) =>
     filters.set({ [name]: value, cursor: null });
   const { data: stores = [] } = useQuery(storesQuery);
-  const page = useQuery({
+  const pageQuery = useQuery({
     queryKey: ['snapshots', snapshotFilters],
     queryFn: () => fetchSnapshots(snapshotFilters),
     placeholderData: keepPreviousData,
@@ -35,17 +35,17 @@ export default function SnapshotsView() {
     <Stack gap="md">
       <Title order={1}>Snapshots</Title>
       <Group gap="sm" align="end">
-        <ClusterSelect value={snapshotFilters.cluster} onChange={setFilter('cluster')} />
+        <ClusterSelect value={snapshotFilters.cluster} onChange={createFilterSetter('cluster')} />
         <FilterSelect
           name="store"
           label="Store"
-          none="All"
+          noFilterLabel="All"
           options={stores.map(({ name }) => [name, name])}
         />
         <FilterSelect
           name="proof"
           label="Verification"
-          none="Any"
+          noFilterLabel="Any"
           options={Object.entries(PROOFS).map(([proof, { title }]) => [proof, title])}
         />
         {(['from', 'to'] as const).map((name) => (
@@ -54,7 +54,7 @@ export default function SnapshotsView() {
             type="date"
             label={`${name === 'from' ? 'From' : 'To'} (${formatZone()})`}
             value={snapshotFilters[name]}
-            onChange={(event) => setFilter(name)(event.currentTarget.value)}
+            onChange={(event) => createFilterSetter(name)(event.currentTarget.value)}
             w={150}
           />
         ))}
@@ -65,20 +65,20 @@ export default function SnapshotsView() {
           defaultValue={snapshotFilters.label}
           pattern="[^=]+=.*"
           onBlur={({ currentTarget }) =>
-            currentTarget.reportValidity() && setFilter('label')(currentTarget.value)
+            currentTarget.reportValidity() && createFilterSetter('label')(currentTarget.value)
           }
           onKeyDown={({ key, currentTarget }) => key === 'Enter' && currentTarget.blur()}
           w={160}
         />
       </Group>
-      <QueryResult query={page}>
+      <QueryResult query={pageQuery}>
         {(loadedPage) => (
           <SnapshotsTable
             page={loadedPage}
-            isStale={page.isPlaceholderData}
+            isStale={pageQuery.isPlaceholderData}
             cursor={snapshotFilters.cursor}
             onPageChange={(cursor) => filters.set({ cursor }, { replace: false })}
-            onRefresh={page.refetch}
+            onRefresh={pageQuery.refetch}
           />
         )}
       </QueryResult>

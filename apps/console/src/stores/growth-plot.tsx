@@ -2,12 +2,12 @@ import { bodyOf, type components } from '@etcd-kloset/client';
 import { Text, Title } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { api } from '../api/client.ts';
-import { formatBytes, pluralize } from '../ui/format.ts';
+import { formatBytes, formatCountWithNoun } from '../ui/format.ts';
 import { Plot } from '../ui/plot.tsx';
 import { QueryResult } from '../ui/query-result.tsx';
 
 export function GrowthPlot({ store }: { readonly store: string }) {
-  const growth = useQuery({
+  const growthQuery = useQuery({
     queryKey: ['stores', store, 'growth'],
     queryFn: () => bodyOf(api.GET('/v1/stores/{store}/growth', { params: { path: { store } } })),
     select: toSeries,
@@ -15,7 +15,7 @@ export function GrowthPlot({ store }: { readonly store: string }) {
   return (
     <section>
       <Title order={2}>Growth</Title>
-      <QueryResult query={growth}>
+      <QueryResult query={growthQuery}>
         {({ times, values }) => {
           if (values.length < 2) {
             return (
@@ -26,7 +26,7 @@ export function GrowthPlot({ store }: { readonly store: string }) {
           }
           const growthBytes = values.at(-1)! - values[0]!;
           const days = Math.round((times.at(-1)! - times[0]!) / 86_400);
-          const summary = `${growthBytes < 0 ? '−' : '+'}${formatBytes(Math.abs(growthBytes))} in ${pluralize(days, 'day')}`;
+          const summary = `${growthBytes < 0 ? '−' : '+'}${formatBytes(Math.abs(growthBytes))} in ${formatCountWithNoun(days, 'day')}`;
           return <Plot title="Size" summary={summary} times={times} values={values} />;
         }}
       </QueryResult>
@@ -37,6 +37,6 @@ export function GrowthPlot({ store }: { readonly store: string }) {
 function toSeries({ days }: components['schemas']['StoreGrowth']) {
   return {
     times: days.map(({ day }) => Date.parse(day) / 1000),
-    values: days.map(({ kept }) => kept),
+    values: days.map(({ kept: storedBytes }) => storedBytes),
   };
 }

@@ -4,7 +4,7 @@ import { useQuery } from '@tanstack/react-query';
 import { api } from '../api/client.ts';
 import { clustersQuery } from '../api/clusters.ts';
 import { ClusterLink } from '../ui/cluster-link.tsx';
-import { formatCount, pluralize } from '../ui/format.ts';
+import { formatCount, formatCountWithNoun } from '../ui/format.ts';
 import { QueryResult } from '../ui/query-result.tsx';
 
 /**
@@ -41,7 +41,7 @@ export function RetentionPreview({ store }: { readonly store: string }) {
             The next prune will remove{' '}
             {expiring.length === 0
               ? 'no snapshots'
-              : pluralize(
+              : formatCountWithNoun(
                   expiring.reduce((sum, { goes: expiredCount }) => sum + expiredCount, 0),
                   'snapshot',
                 )}
@@ -85,11 +85,12 @@ async function fetchExpiredCountsByCluster(store: string, clusters: readonly str
     const params = { path: { cluster }, query: { store, limit: 1 } };
     try {
       const {
-        goes,
-        stays,
+        goes: expiredCount,
+        stays: keptCount,
         stopped: anomaly,
       } = await bodyOf(api.GET('/v1/clusters/{cluster}/retention', { params, signal }));
-      if (goes > 0 && anomaly === undefined) clustersWithExpiredSnapshots.push({ cluster, goes, stays });
+      if (expiredCount > 0 && anomaly === undefined)
+        clustersWithExpiredSnapshots.push({ cluster, goes: expiredCount, stays: keptCount });
     } catch (error) {
       // This error means that the store's key is limited to another cluster.
       if (!(error instanceof ApiProblem && error.code === 'key.wrong-cluster')) throw error;

@@ -6,10 +6,10 @@ import { useIsLimitedToClusters, useHasRole } from '../api/session.ts';
 import { storesQuery, type Maintenance, maintenanceQuery, type Store } from '../api/stores.ts';
 import { ProblemFindings } from '../problems/problem-finding.tsx';
 import { formatRetentionRules } from '../snapshot/retention-text.ts';
-import { useMaintenanceTask } from '../ui/actions.ts';
+import { useRunMaintenanceTask } from '../ui/actions.ts';
 import { formatLabels } from '../ui/cluster-labels.ts';
 import { Fact } from '../ui/fact.tsx';
-import { formatBytes, formatCount, pluralize } from '../ui/format.ts';
+import { formatBytes, formatCount, formatCountWithNoun } from '../ui/format.ts';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { RelativeTime } from '../ui/relative-time.tsx';
@@ -66,7 +66,7 @@ function StoreSections({ store, all: allStores }: { readonly store: Store; reado
 
 function StoreFacts({ store }: { readonly store: Store }) {
   const { name, kind, state, sizes, snapshots, clusters, lock, checkedAt, ownerKey } = store;
-  const { retention, retentionFor } = store;
+  const { retention, retentionFor: labelRetentionPolicies } = store;
   return (
     <dl className="facts tiles">
       <Fact name="State">
@@ -97,16 +97,16 @@ function StoreFacts({ store }: { readonly store: Store }) {
         <Link href={`/snapshots?store=${name}`} className="link">
           {formatCount(snapshots)}
         </Link>{' '}
-        <span className="dim">of {pluralize(clusters, 'cluster')}</span>
+        <span className="dim">of {formatCountWithNoun(clusters, 'cluster')}</span>
         {store.unreadable > 0 && (
           <div>
-            <Status tone="error">{pluralize(store.unreadable, 'unreadable record')}</Status>
+            <Status tone="error">{formatCountWithNoun(store.unreadable, 'unreadable record')}</Status>
           </div>
         )}
       </Fact>
       <Fact name="Retention">
         {formatRetentionRules(retention)}
-        {retentionFor.map(({ labels, rules }) => (
+        {labelRetentionPolicies.map(({ labels, rules }) => (
           <div key={JSON.stringify(labels)} className="dim small">
             {formatLabels(labels)}: {formatRetentionRules(rules)}
           </div>
@@ -117,7 +117,7 @@ function StoreFacts({ store }: { readonly store: Store }) {
         {lock === undefined ? (
           <span className="dim">not configured</span>
         ) : (
-          `${lock.mode}, ${pluralize(lock.days, 'day')}`
+          `${lock.mode}, ${formatCountWithNoun(lock.days, 'day')}`
         )}
       </Fact>
       <Fact name="Owner key">
@@ -149,7 +149,7 @@ function MaintenanceSummary({ kept: { store, paused, prune, check } }: { readonl
             ? 'Maintenance is paused in the configuration.'
             : prune.last === undefined
               ? 'No prune has run yet.'
-              : `The last prune marked ${pluralize(prune.last.forgotten, 'snapshot')} for deletion, deleted ${pluralize(prune.last.removed, 'snapshot')} and freed ${formatBytes(prune.last.freed.bytes)}, `}
+              : `The last prune marked ${formatCountWithNoun(prune.last.forgotten, 'snapshot')} for deletion, deleted ${formatCountWithNoun(prune.last.removed, 'snapshot')} and freed ${formatBytes(prune.last.freed.bytes)}, `}
           {prune.last !== undefined && <RelativeTime time={prune.last.finishedAt} />}
         </Text>
         {pendingDeletions.length > 0 && (
@@ -162,11 +162,11 @@ function MaintenanceSummary({ kept: { store, paused, prune, check } }: { readonl
               </tr>
             </thead>
             <tbody>
-              {pendingDeletions.map(({ why, bytes, from }) => (
+              {pendingDeletions.map(({ why, bytes, from: deletableFrom }) => (
                 <tr key={why}>
                   <td>{PENDING_REASONS[why] ?? why}</td>
                   <td className="number">{formatBytes(bytes)}</td>
-                  <td>{from === undefined ? 'unknown' : <RelativeTime time={from} />}</td>
+                  <td>{deletableFrom === undefined ? 'unknown' : <RelativeTime time={deletableFrom} />}</td>
                 </tr>
               ))}
             </tbody>
@@ -187,7 +187,8 @@ function MaintenanceSummary({ kept: { store, paused, prune, check } }: { readonl
                 <Status tone="error">Damaged.</Status>
               )}{' '}
               The last check read {formatBytes(check.last.read.bytes)} of{' '}
-              {pluralize(check.last.clusters, 'cluster')}, <RelativeTime time={check.last.finishedAt} />
+              {formatCountWithNoun(check.last.clusters, 'cluster')},{' '}
+              <RelativeTime time={check.last.finishedAt} />
               {check.last.frozen.bytes > 0 &&
                 `. It skipped ${formatBytes(check.last.frozen.bytes)} in cold storage.`}
             </>
@@ -207,7 +208,7 @@ interface HeadingProps {
 
 function MaintenanceTaskHeading({ title, task, store, state }: HeadingProps) {
   const canRun = useHasRole('admin');
-  const run = useMaintenanceTask(store, task);
+  const runTaskMutation = useRunMaintenanceTask(store, task);
   return (
     <Group gap="sm" mb={4}>
       <Title order={2}>{title}</Title>
@@ -215,7 +216,12 @@ function MaintenanceTaskHeading({ title, task, store, state }: HeadingProps) {
         <Status tone="busy">{state === 'running' ? 'running' : 'queued'}</Status>
       ) : (
         canRun && (
-          <Button size="compact-xs" variant="default" loading={run.isPending} onClick={() => run.mutate()}>
+          <Button
+            size="compact-xs"
+            variant="default"
+            loading={runTaskMutation.isPending}
+            onClick={() => runTaskMutation.mutate()}
+          >
             {task === 'prune' ? 'Prune now' : 'Check now'}
           </Button>
         )
@@ -231,12 +237,12 @@ function StoreReplication({
   readonly store: Store;
   readonly all: readonly Store[];
 }) {
-  const pairs = allStores.flatMap(({ name: from, copies = [] }) =>
+  const replicationPairs = allStores.flatMap(({ name: from, copies = [] }) =>
     copies
       .filter(({ store: to }) => from === store.name || to === store.name)
       .map((copy) => ({ from, ...copy })),
   );
-  if (pairs.length === 0) return null;
+  if (replicationPairs.length === 0) return null;
   return (
     <section>
       <Title order={2}>Replication</Title>
@@ -251,7 +257,7 @@ function StoreReplication({
           </tr>
         </thead>
         <tbody>
-          {pairs.map(({ from, store: to, copied, waiting, running, failed, oldestMissing }) => (
+          {replicationPairs.map(({ from, store: to, copied, waiting, running, failed, oldestMissing }) => (
             <tr key={`${from} ${to}`}>
               <td>{from}</td>
               <td>{to}</td>

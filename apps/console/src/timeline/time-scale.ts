@@ -13,12 +13,22 @@ export function createTimeScale(since: number, until: number, width: number): Ti
 
 const STEP_MINUTES = [1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720, 1440, 2880, 10_080, 20_160];
 
-/** Chooses at most `count` round times for the labels of an axis. `offset` is the display zone, in minutes east of UTC. */
-export function chooseTicks(since: number, until: number, count: number, offset: number): number[] {
-  const step = 60_000 * (STEP_MINUTES.find((minutes) => minutes * 60_000 * count >= until - since) ?? 43_200);
-  const shift = offset * 60_000;
+/** Chooses at most `maxTickCount` round times for the labels of an axis. `zoneOffsetMinutes` is the display zone, in minutes east of UTC. */
+export function chooseTicks(
+  since: number,
+  until: number,
+  maxTickCount: number,
+  zoneOffsetMinutes: number,
+): number[] {
+  const tickIntervalMs =
+    60_000 * (STEP_MINUTES.find((minutes) => minutes * 60_000 * maxTickCount >= until - since) ?? 43_200);
+  const zoneOffsetMs = zoneOffsetMinutes * 60_000;
   const ticks: number[] = [];
-  for (let tick = Math.ceil((since + shift) / step) * step - shift; tick < until; tick += step)
+  for (
+    let tick = Math.ceil((since + zoneOffsetMs) / tickIntervalMs) * tickIntervalMs - zoneOffsetMs;
+    tick < until;
+    tick += tickIntervalMs
+  )
     ticks.push(tick);
   return ticks;
 }

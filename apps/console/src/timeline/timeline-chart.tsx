@@ -3,7 +3,7 @@ import { useElementSize } from '@mantine/hooks';
 import { type KeyboardEvent, type MouseEvent, useState } from 'react';
 import { type Snapshot } from '../cluster/cluster-queries.ts';
 import { type PointChoice, NEWEST_WRITE } from '../snapshot/restore-point.ts';
-import { formatCount, pluralize, formatDuration } from '../ui/format.ts';
+import { formatCount, formatCountWithNoun, formatDuration } from '../ui/format.ts';
 import { PROOFS } from '../ui/proof-status.tsx';
 import { TONE_COLORS } from '../ui/status.tsx';
 import { getZoneOffsetMinutes, formatZone, formatTime, formatAxisTime } from '../ui/time.ts';
@@ -53,7 +53,9 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
     const { left, top } = event.currentTarget.getBoundingClientRect();
     const clickX = event.clientX - left;
     const getDistanceFromClick = (time: string): number => Math.abs(scale.toX(time) - clickX);
-    const deletion = massDeletions.find(({ since: time }) => getDistanceFromClick(time) <= SNAP_PIXELS);
+    const nearbyMassDeletion = massDeletions.find(
+      ({ since: time }) => getDistanceFromClick(time) <= SNAP_PIXELS,
+    );
     const [nearestSnapshot] = visibleSnapshots.toSorted(
       (a, b) => getDistanceFromClick(a.time) - getDistanceFromClick(b.time),
     );
@@ -65,7 +67,8 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
       getDistanceFromClick(nearestSnapshot.time) <= SNAP_PIXELS
     )
       onSelect({ snapshot: nearestSnapshot.id });
-    else if (deletion !== undefined) onSelect({ snapshot: 'latest', revision: deletion.revisionBefore });
+    else if (nearbyMassDeletion !== undefined)
+      onSelect({ snapshot: 'latest', revision: nearbyMassDeletion.revisionBefore });
     else selectTime(scale.toTime(clickX));
   };
   const onKeyDown = (event: KeyboardEvent): void => {
@@ -213,7 +216,7 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
         <span className="readout">
           {hoverTime === undefined
             ? `Click to select a restore point. Times are in ${formatZone()}.`
-            : `${formatTime(hoverTime)}${hoveredActivity === undefined ? '' : `: ${pluralize(hoveredActivity.writes, 'write')}, ${pluralize(hoveredActivity.deletions, 'deletion')}`}`}
+            : `${formatTime(hoverTime)}${hoveredActivity === undefined ? '' : `: ${formatCountWithNoun(hoveredActivity.writes, 'write')}, ${formatCountWithNoun(hoveredActivity.deletions, 'deletion')}`}`}
         </span>
       </div>
     </div>

@@ -33,7 +33,7 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
   const { name, store } = cluster;
   const { get, set } = useUrlFilters();
   const range = RANGES.includes(get('range')) ? get('range') : '24h';
-  const choice =
+  const requestedPoint =
     get('point') === '' ? NEWEST_WRITE : parsePointChoice(get('point'), get('time'), get('revision'));
   const timeline = useQuery({
     queryKey: ['clusters', name, 'timeline', range],
@@ -46,14 +46,17 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
     placeholderData: keepPreviousData,
     refetchInterval: 30_000,
   });
-  const pointQuery = restorePointQuery(name, store, choice);
+  const pointQueryOptions = restorePointQuery(name, store, requestedPoint);
   // Unlike the other pages, the timeline keeps `now` current by resolving it again whenever newer data has been stored.
   const newestPointKey =
-    choice.time === 'now' ? [cluster.status.newest?.id, cluster.status.followed?.revision] : [];
-  const point = useQuery({ ...pointQuery, queryKey: [...pointQuery.queryKey, ...newestPointKey] as never });
+    requestedPoint.time === 'now' ? [cluster.status.newest?.id, cluster.status.followed?.revision] : [];
+  const pointQueryResult = useQuery({
+    ...pointQueryOptions,
+    queryKey: [...pointQueryOptions.queryKey, ...newestPointKey] as never,
+  });
   const selectRestorePoint = (next: PointChoice): void =>
     set({ point: next.snapshot, time: next.time ?? null, revision: next.revision?.toString() ?? null });
-  const resolvedPoint = point.data;
+  const resolvedPoint = pointQueryResult.data;
   return (
     <Card withBorder component="section" aria-label="Timeline">
       <Stack gap="sm">
@@ -73,7 +76,9 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
               timeline={data}
               snapshots={snapshots}
               selectedTime={
-                choice.time === 'now' ? resolvedPoint?.time : (choice.time ?? resolvedPoint?.time)
+                requestedPoint.time === 'now'
+                  ? resolvedPoint?.time
+                  : (requestedPoint.time ?? resolvedPoint?.time)
               }
               onSelect={selectRestorePoint}
             />
@@ -91,7 +96,7 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
             label="Restore point"
             cluster={name}
             store={store}
-            value={choice}
+            value={requestedPoint}
             onChange={selectRestorePoint}
           />
           {resolvedPoint !== undefined && (
@@ -104,11 +109,11 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
                 variant="default"
                 href={buildComparePagePath(
                   resolvedPoint,
-                  choice.time === 'now' ? undefined : toPointChoice(resolvedPoint),
+                  requestedPoint.time === 'now' ? undefined : toPointChoice(resolvedPoint),
                   NEWEST_WRITE,
                 )}
               >
-                {choice.time === 'now' ? 'Compare' : 'Compare with newest'}
+                {requestedPoint.time === 'now' ? 'Compare' : 'Compare with newest'}
               </Button>
               <Button component={Link} variant="default" href={buildRestorePagePath(resolvedPoint)}>
                 Restore to this point…
@@ -119,7 +124,7 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
         <div role="status" className="point-summary">
           {resolvedPoint !== undefined && <RestorePointSummary point={resolvedPoint} />}
         </div>
-        {point.error !== null && <ErrorAlert error={point.error} />}
+        {pointQueryResult.error !== null && <ErrorAlert error={pointQueryResult.error} />}
       </Stack>
     </Card>
   );

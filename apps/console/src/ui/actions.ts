@@ -1,17 +1,18 @@
 import { bodyOf, type components } from '@etcd-kloset/client';
-import { useAction } from './use-action.ts';
+import { useMutationWithNotification } from './use-action.ts';
 import { api } from '../api/client.ts';
 
 export function useBackUp(cluster: string, body?: components['schemas']['BackupRequest']) {
-  return useAction(
+  return useMutationWithNotification(
     () => bodyOf(api.POST('/v1/clusters/{cluster}/backups', { params: { path: { cluster } }, body })),
-    ({ joined }) => (joined ? 'A backup was already queued.' : 'The backup is queued.'),
+    ({ joined: wasAlreadyQueued }) =>
+      wasAlreadyQueued ? 'A backup was already queued.' : 'The backup is queued.',
   );
 }
 
 export function useSetSchedulePaused(cluster: string) {
   const request = { params: { path: { cluster } } };
-  return useAction(
+  return useMutationWithNotification(
     (isPaused: boolean) =>
       bodyOf(
         isPaused
@@ -23,8 +24,8 @@ export function useSetSchedulePaused(cluster: string) {
 }
 
 /** Starts a drill (test restore) of the latest snapshot. `store` defaults to the cluster's own store. */
-export function useDrill(cluster: string, store?: string) {
-  return useAction(
+export function useStartDrill(cluster: string, store?: string) {
+  return useMutationWithNotification(
     () =>
       bodyOf(api.POST('/v1/clusters/{cluster}/drill', { params: { path: { cluster }, query: { store } } })),
     ({ state }) =>
@@ -34,15 +35,15 @@ export function useDrill(cluster: string, store?: string) {
   );
 }
 
-export function useMaintenanceTask(store: string, task: 'prune' | 'check') {
-  return useAction(
+export function useRunMaintenanceTask(store: string, task: 'prune' | 'check') {
+  return useMutationWithNotification(
     () => bodyOf(api.POST('/v1/stores/{store}/maintenance/{task}', { params: { path: { store, task } } })),
     () => `The ${task} of ${store} is queued.`,
   );
 }
 
-export function usePin() {
-  return useAction(
+export function usePinSnapshot() {
+  return useMutationWithNotification(
     ({ id, cluster, store }: Pick<components['schemas']['Snapshot'], 'id' | 'cluster' | 'store'>) =>
       bodyOf(
         api.POST('/v1/snapshots/{snapshot}/pin', {
@@ -58,8 +59,9 @@ export function usePin() {
 
 /** Queues a new backup in place of a failed or cancelled one. */
 export function useRetryJob() {
-  return useAction(
+  return useMutationWithNotification(
     (job: string) => bodyOf(api.POST('/v1/jobs/{job}/retry', { params: { path: { job } } })),
-    ({ joined }) => (joined ? 'Another backup was already queued.' : 'A new backup is queued.'),
+    ({ joined: wasAlreadyQueued }) =>
+      wasAlreadyQueued ? 'Another backup was already queued.' : 'A new backup is queued.',
   );
 }

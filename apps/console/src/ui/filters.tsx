@@ -27,17 +27,17 @@ interface FilterProps {
   readonly name: string;
   readonly label: string;
   /** The label of the option that clears the filter. */
-  readonly none: string;
+  readonly noFilterLabel: string;
   readonly options: readonly (readonly [value: string, label: string])[];
 }
 
 /** A drop-down filter. It uses the native select, which renders quickly and works well on phones. */
-export function FilterSelect({ name, label, none, options }: FilterProps) {
+export function FilterSelect({ name, label, noFilterLabel, options }: FilterProps) {
   const filters = useUrlFilters();
   return (
     <NativeSelect
       label={label}
-      data={[['', none], ...options].map(([value, label]) => ({ value, label }))}
+      data={[['', noFilterLabel], ...options].map(([value, label]) => ({ value, label }))}
       value={filters.get(name)}
       // Changing a filter returns to the first page.
       onChange={({ currentTarget }) => filters.set({ [name]: currentTarget.value, cursor: null })}

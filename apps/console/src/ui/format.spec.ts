@@ -1,4 +1,10 @@
-import { asSentence, formatBytes, formatRelativeTime, formatDuration, pluralize } from './format.ts';
+import {
+  asSentence,
+  formatBytes,
+  formatRelativeTime,
+  formatDuration,
+  formatCountWithNoun,
+} from './format.ts';
 
 describe('formatting', () => {
   it('chooses a suitable unit for bytes', () => {
@@ -35,7 +41,7 @@ describe('formatting', () => {
   });
 
   it('pluralizes counts and separates thousands', () => {
-    expect([1, 999, 6900, 1_234_567].map((count) => pluralize(count, 'key'))).toEqual([
+    expect([1, 999, 6900, 1_234_567].map((count) => formatCountWithNoun(count, 'key'))).toEqual([
       '1 key',
       '999 keys',
       '6,900 keys',

@@ -4,9 +4,10 @@ const BYTES = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
 
 /** Formats bytes in powers of 1000, as the CLI does: `25.4 MB`. */
 export function formatBytes(bytes: number): string {
-  let [amount, step] = [bytes, 0];
-  for (; amount >= (step === 0 ? 1000 : 999.95) && step < BYTES.length - 1; step++) amount /= 1000;
-  return `${amount.toFixed(step === 0 ? 0 : 1)} ${BYTES[step]!}`;
+  let [amount, unitIndex] = [bytes, 0];
+  for (; amount >= (unitIndex === 0 ? 1000 : 999.95) && unitIndex < BYTES.length - 1; unitIndex++)
+    amount /= 1000;
+  return `${amount.toFixed(unitIndex === 0 ? 0 : 1)} ${BYTES[unitIndex]!}`;
 }
 
 /** Formats a count with English separators, whatever the browser's language: `6,900`. */
@@ -15,8 +16,8 @@ export function formatCount(count: number): string {
 }
 
 /** `1 snapshot`, `2 snapshots`. */
-export function pluralize(count: number, singular: string, many = `${singular}s`): string {
-  return `${formatCount(count)} ${count === 1 ? singular : many}`;
+export function formatCountWithNoun(count: number, singular: string, pluralForm = `${singular}s`): string {
+  return `${formatCount(count)} ${count === 1 ? singular : pluralForm}`;
 }
 
 const UNITS = [
@@ -33,13 +34,13 @@ export function formatDuration(seconds: number): string {
     UNITS.findIndex(([, each]) => wholeSeconds >= each),
     0,
   );
-  const [unit, size] = wholeSeconds === 0 ? UNITS[3] : UNITS[unitIndex]!;
-  const count = Math.floor(wholeSeconds / size);
+  const [unit, unitSeconds] = wholeSeconds === 0 ? UNITS[3] : UNITS[unitIndex]!;
+  const count = Math.floor(wholeSeconds / unitSeconds);
   const smallerUnit = UNITS[unitIndex + 1];
   const smallerUnitCount =
-    smallerUnit === undefined || size < 3600 || count >= 3
+    smallerUnit === undefined || unitSeconds < 3600 || count >= 3
       ? 0
-      : Math.floor((wholeSeconds % size) / smallerUnit[1]);
+      : Math.floor((wholeSeconds % unitSeconds) / smallerUnit[1]);
   return smallerUnitCount === 0
     ? `${count} ${unit}`
     : `${count} ${unit} ${smallerUnitCount} ${smallerUnit![0]}`;

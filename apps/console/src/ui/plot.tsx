@@ -15,7 +15,7 @@ interface PlotProps {
   /** For each point, the route that a click opens. */
   readonly links?: readonly string[];
   /** Unix times in milliseconds, which are marked in red on the time axis. */
-  readonly failures?: readonly number[];
+  readonly failureTimesMs?: readonly number[];
   readonly asBars?: boolean;
 }
 
@@ -29,7 +29,7 @@ export function Plot({
   times,
   values,
   links = NONE,
-  failures = NONE,
+  failureTimesMs = NONE,
   asBars = false,
 }: PlotProps) {
   const container = useRef<HTMLDivElement>(null);
@@ -100,7 +100,7 @@ export function Plot({
             (self) => {
               const { ctx, bbox } = self;
               ctx.fillStyle = readThemeColors().error;
-              for (const time of failures) {
+              for (const time of failureTimesMs) {
                 const x = self.valToPos(time / 1000, 'x', true);
                 ctx.fillRect(
                   x - UPlot.pxRatio,
@@ -118,8 +118,8 @@ export function Plot({
     );
     if (links.length > 0) plot.over.style.cursor = 'pointer';
     plot.over.addEventListener('click', () => {
-      const address = links[plot.cursor.idx ?? -1];
-      if (address !== undefined) navigate(address);
+      const clickedRoute = links[plot.cursor.idx ?? -1];
+      if (clickedRoute !== undefined) navigate(clickedRoute);
     });
     const colorSchemeObserver = new MutationObserver(() => plot.redraw());
     colorSchemeObserver.observe(document.documentElement, { attributeFilter: ['data-mantine-color-scheme'] });
@@ -132,7 +132,7 @@ export function Plot({
       colorSchemeObserver.disconnect();
       plot.destroy();
     };
-  }, [times, values, links, failures, asBars]);
+  }, [times, values, links, failureTimesMs, asBars]);
   const hoveredTime = hoveredIndex === null ? undefined : times[hoveredIndex];
   return (
     <figure className="plot">
@@ -145,7 +145,7 @@ export function Plot({
             ? summary
             : `${formatBytes(values[hoveredIndex!]!)} at ${formatTime(1000 * hoveredTime)}`}
         </Text>
-        {failures.length > 0 && (
+        {failureTimesMs.length > 0 && (
           <Text span inherit c={TONE_COLORS.error} ml="md">
             ▎failures
           </Text>

@@ -8,7 +8,7 @@ export function usesUtc(): boolean {
 }
 
 /** Reloads the page, so that every time on it is formatted again. */
-export function setTimeZone(zone: 'utc' | 'local'): void {
+export function setTimeZoneAndReload(zone: 'utc' | 'local'): void {
   localStorage.setItem(ZONE_SETTING, zone);
   location.reload();
 }
@@ -39,12 +39,14 @@ export function formatAxisTime(time: number): string {
 
 /** `13:17, 14:17 UTC`. A time includes its date when the day changes. */
 export function formatTimeList(times: readonly string[]): string {
-  const texts = [Date.now(), ...times].map((time) => formatTime(time).split(' ') as [string, string, string]);
-  return texts
+  const dateTimeZoneParts = [Date.now(), ...times].map(
+    (time) => formatTime(time).split(' ') as [string, string, string],
+  );
+  return dateTimeZoneParts
     .slice(1)
     .map(([date, timeOfDay, zone], at) => {
-      const day = date === texts[at]![0] ? '' : `${date.slice(5)} `;
-      return `${day}${timeOfDay.slice(0, 5)}${zone === texts[at + 2]?.[2] ? '' : ` ${zone}`}`;
+      const datePrefix = date === dateTimeZoneParts[at]![0] ? '' : `${date.slice(5)} `;
+      return `${datePrefix}${timeOfDay.slice(0, 5)}${zone === dateTimeZoneParts[at + 2]?.[2] ? '' : ` ${zone}`}`;
     })
     .join(', ');
 }
@@ -85,9 +87,11 @@ const DATE_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC
  * @returns an RFC 3339 time in UTC, or undefined for any other text
  */
 export function parseTime(text: string, now = Date.now()): string | undefined {
-  const age = text.trim().endsWith(' ago') ? parseDuration(text.trim().slice(0, -4)) : undefined;
+  const ageSeconds = text.trim().endsWith(' ago') ? parseDuration(text.trim().slice(0, -4)) : undefined;
   const [, date, timeOfDay, utc, offset] = DATE_TIME.exec(text.trim()) ?? [];
   const zone = offset ?? (utc !== undefined || usesUtc() ? 'Z' : '');
-  const time = new Date(age === undefined ? Date.parse(`${date}T${timeOfDay}${zone}`) : now - age * 1000);
+  const time = new Date(
+    ageSeconds === undefined ? Date.parse(`${date}T${timeOfDay}${zone}`) : now - ageSeconds * 1000,
+  );
   return Number.isNaN(+time) ? undefined : time.toISOString();
 }

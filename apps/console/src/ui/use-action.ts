@@ -8,7 +8,7 @@ import { describeError } from './error-alert.tsx';
  *
  * @param describe returns the notification's text for a successful response
  */
-export function useAction<Result, Input = void>(
+export function useMutationWithNotification<Result, Input = void>(
   sendRequest: (input: Input) => Promise<Result>,
   describe: (result: Result) => string,
 ) {

@@ -33,42 +33,45 @@ const LONGEST_WAIT_MS = 60_000;
 /** The operations of the public etcd-kloset REST API that the controller uses. */
 export interface KlosetApi {
   /** Lists the clusters that have all of these labels. */
-  clusters(labels: Readonly<Record<string, string>>): Promise<ClusterView[]>;
+  listClustersWithLabels(labels: Readonly<Record<string, string>>): Promise<ClusterView[]>;
   /**
    * @param version the version of the definition to replace, or undefined to require that the cluster is new
    */
-  register(name: string, definition: object, version: number | undefined): Promise<ClusterView>;
-  forget(name: string, version: number): Promise<void>;
-  probe(name: string): Promise<ClusterProbe>;
+  putClusterDefinition(name: string, definition: object, version: number | undefined): Promise<ClusterView>;
+  unregisterCluster(name: string, version: number): Promise<void>;
+  probeCluster(name: string): Promise<ClusterProbe>;
   /** Requests a backup. `key` is an idempotency key: repeating the request with it returns the same job. */
-  backUp(
+  requestBackup(
     name: string,
     key: string,
     labels?: Readonly<Record<string, string>>,
     newCluster?: boolean,
   ): Promise<Schemas['AcceptedBackup']>;
   /** Acknowledges the cluster's open mass deletions. It fails with `problem.not-found` if there are none. */
-  acknowledge(name: string): Promise<void>;
+  acknowledgeMassDeletions(name: string): Promise<void>;
   /**
    * Accepts the snapshots up to `snapshot`, so that stopped retention resumes. The API queues the request, and then
    * waits briefly for the maintenance worker.
    */
   acceptRetention(name: string, snapshot: string): Promise<Schemas['KeeperOrder']>;
-  job(id: string): Promise<JobView>;
-  drill(name: string): Promise<void>;
-  cluster(name: string): Promise<ClusterView>;
-  snapshotLabels(cluster: string, snapshot: string): Promise<Readonly<Record<string, string>>>;
+  getJob(id: string): Promise<JobView>;
+  requestDrill(name: string): Promise<void>;
+  getCluster(name: string): Promise<ClusterView>;
+  getSnapshotLabels(cluster: string, snapshot: string): Promise<Readonly<Record<string, string>>>;
 }
 
 /** The operations that a RestoreRun needs. */
-export interface RestoreApi extends Pick<KlosetApi, 'backUp' | 'job' | 'cluster' | 'probe'> {
+export interface RestoreApi extends Pick<
+  KlosetApi,
+  'requestBackup' | 'getJob' | 'getCluster' | 'probeCluster'
+> {
   planRestore(snapshot: string, query: RestorePlanQuery): Promise<RestorePlanView>;
   /** Replaces the open problems that this source has reported. */
-  reportProblems(source: string, items: readonly ReportedProblem[]): Promise<void>;
-  unfinishedJobs(cluster: string): Promise<readonly Pick<JobView, 'id'>[]>;
-  cancel(job: string): Promise<void>;
+  replaceReportedProblems(source: string, items: readonly ReportedProblem[]): Promise<void>;
+  listUnfinishedJobs(cluster: string): Promise<readonly Pick<JobView, 'id'>[]>;
+  cancelJob(job: string): Promise<void>;
   /** The API queues the pin at once, and then waits for the maintenance worker. */
-  pin(
+  pinSnapshot(
     snapshot: string,
     request: { readonly cluster: string; readonly until: string; readonly timeoutMs?: number | undefined },
   ): Promise<Schemas['KeeperOrder']>;
@@ -92,15 +95,17 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
   });
   const buildClusterParams = (cluster: string) => ({ path: { cluster } });
   return {
-    async clusters(labels) {
-      const label = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
+    async listClustersWithLabels(labels) {
+      const labelSelectors = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
       const clusters: ClusterView[] = [];
       const fetchPage = (cursor?: string): Promise<Answered<Schemas['ClusterPage']>> =>
-        client.GET('/v1/clusters', { params: { query: { label, limit: Number(PAGE_SIZE), cursor } } });
+        client.GET('/v1/clusters', {
+          params: { query: { label: labelSelectors, limit: Number(PAGE_SIZE), cursor } },
+        });
       for await (const clusterView of itemsOf(fetchPage)) clusters.push(clusterView);
       return clusters;
     },
-    register: (name, definition, version) =>
+    putClusterDefinition: (name, definition, version) =>
       bodyOf(
         client.PUT('/v1/clusters/{cluster}', {
           params: {
@@ -111,22 +116,22 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
           body: definition as Schemas['ClusterChange'],
         }),
       ),
-    async forget(name, version) {
+    async unregisterCluster(name, version) {
       const header = { 'if-match': `"${version}"` };
       await bodyOf(
         client.DELETE('/v1/clusters/{cluster}', { params: { ...buildClusterParams(name), header } }),
       );
     },
-    probe: (name) =>
+    probeCluster: (name) =>
       bodyOf(client.POST('/v1/clusters/{cluster}/probe', { params: buildClusterParams(name) })),
-    backUp: (name, idempotencyKey, labels, newCluster) =>
+    requestBackup: (name, idempotencyKey, labels, newCluster) =>
       bodyOf(
         client.POST('/v1/clusters/{cluster}/backups', {
           params: { ...buildClusterParams(name), header: { 'idempotency-key': idempotencyKey } },
           body: { ...(labels && { labels: { ...labels } }), ...(newCluster && { newCluster }) },
         }),
       ),
-    async acknowledge(name) {
+    async acknowledgeMassDeletions(name) {
       await bodyOf(
         client.POST('/v1/clusters/{cluster}/acknowledgements', { params: buildClusterParams(name) }),
       );
@@ -138,12 +143,12 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
           body: { snapshot },
         }),
       ),
-    job: (job) => bodyOf(client.GET('/v1/jobs/{job}', { params: { path: { job } } })),
-    async drill(name) {
+    getJob: (job) => bodyOf(client.GET('/v1/jobs/{job}', { params: { path: { job } } })),
+    async requestDrill(name) {
       await bodyOf(client.POST('/v1/clusters/{cluster}/drill', { params: buildClusterParams(name) }));
     },
-    cluster: (name) => bodyOf(client.GET('/v1/clusters/{cluster}', { params: buildClusterParams(name) })),
-    async snapshotLabels(cluster, snapshot) {
+    getCluster: (name) => bodyOf(client.GET('/v1/clusters/{cluster}', { params: buildClusterParams(name) })),
+    async getSnapshotLabels(cluster, snapshot) {
       const params = { path: { snapshot }, query: { cluster } };
       return (await bodyOf(client.GET('/v1/snapshots/{snapshot}', { params }))).labels;
     },
@@ -154,7 +159,7 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
           fetch: (request) => fetchWithRateLimitRetry(request, PLAN_TIMEOUT_MS),
         }),
       ),
-    async reportProblems(source, items) {
+    async replaceReportedProblems(source, items) {
       await bodyOf(
         client.PUT('/v1/problems/reports/{source}', {
           params: { path: { source } },
@@ -162,14 +167,14 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
         }),
       );
     },
-    async unfinishedJobs(cluster) {
+    async listUnfinishedJobs(cluster) {
       const { items } = await bodyOf(client.GET('/v1/jobs', { params: { query: { cluster } } }));
       return items.filter(({ state }) => !['committed', 'failed', 'cancelled'].includes(state));
     },
-    async cancel(job) {
+    async cancelJob(job) {
       await bodyOf(client.POST('/v1/jobs/{job}/cancel', { params: { path: { job } } }));
     },
-    pin: (snapshot, { cluster, until, timeoutMs }) =>
+    pinSnapshot: (snapshot, { cluster, until, timeoutMs }) =>
       bodyOf(
         client.POST('/v1/snapshots/{snapshot}/pin', {
           params: { path: { snapshot }, query: { cluster } },

@@ -49,7 +49,7 @@ interface Kind {
   /** An additional filter for conditions that a label selector cannot express. */
   readonly includes?: (object: ControlPlaneObject) => boolean;
   /** Returns how to connect to the object's etcd, or a string with the reason why it cannot be backed up. */
-  readonly find: (object: ControlPlaneObject) => EtcdConnection | string;
+  readonly findEtcdConnection: (object: ControlPlaneObject) => EtcdConnection | string;
   /**
    * Returns what a RestoreRun must pause and stop for this etcd StatefulSet, a string with the reason why it cannot be restored
    * safely, or undefined if it does not belong to this product.
@@ -86,9 +86,9 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     plural: 'datastores',
     restore: (set, kube, isOwnEndpoint) =>
       findOwner(set) === undefined
-        ? planDataStoreRestore(kube, set, isOwnEndpoint, KINDS.kamaji.find)
+        ? planDataStoreRestore(kube, set, isOwnEndpoint, KINDS.kamaji.findEtcdConnection)
         : undefined,
-    find({ spec }) {
+    findEtcdConnection({ spec }) {
       const getSecretReference = (...path: string[]): Fields | undefined =>
         getObject(spec, 'tlsConfig', ...path, 'secretReference');
       const ca = getSecretReference('certificateAuthority', 'certificate');
@@ -118,27 +118,27 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     plural: 'hostedcontrolplanes',
     restore: (set, kube) =>
       isOwnedBy(set, 'hypershift.openshift.io')
-        ? planHyperShiftRestore(kube, set, KINDS.hypershift.find)
+        ? planHyperShiftRestore(kube, set, KINDS.hypershift.findEtcdConnection)
         : undefined,
-    find({ metadata, spec }) {
+    findEtcdConnection({ metadata, spec }) {
       const namespace = metadata.namespace!;
       const etcd = getObject(spec, 'etcd');
-      const secret = 'etcd-client-tls';
+      const clientSecretName = 'etcd-client-tls';
       const client = {
-        cert: buildSecretEntry(secret, 'etcd-client.crt'),
-        key: buildSecretEntry(secret, 'etcd-client.key'),
+        cert: buildSecretEntry(clientSecretName, 'etcd-client.crt'),
+        key: buildSecretEntry(clientSecretName, 'etcd-client.key'),
       };
       const encryption = getObject(spec, 'secretEncryption', 'aescbc');
       const encryptionSecretNames = ['activeKey', 'backupKey'].flatMap(
         (key) => getReferenceName(encryption, key) ?? [],
       );
-      const keys = [...HYPERSHIFT_KEYS, ...encryptionSecretNames];
+      const keySecretNames = [...HYPERSHIFT_KEYS, ...encryptionSecretNames];
       if (etcd?.['managementType'] === 'Managed')
         return {
           namespace,
           endpoints: [`https://etcd-client.${namespace}.svc:${CLIENT_PORT}`],
           tls: { ca: buildSecretEntry('etcd-signer', 'ca.crt'), ...client },
-          keys,
+          keys: keySecretNames,
         };
       const endpoint = getString(getObject(etcd, 'unmanaged'), 'endpoint');
       return endpoint === undefined
@@ -146,8 +146,8 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
         : {
             namespace,
             endpoints: [endpoint],
-            keys,
-            tls: { ca: buildSecretEntry(secret, 'etcd-client-ca.crt'), ...client },
+            keys: keySecretNames,
+            tls: { ca: buildSecretEntry(clientSecretName, 'etcd-client-ca.crt'), ...client },
           };
     },
   },
@@ -159,18 +159,18 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
       'druid.gardener.cloud',
       "Gardener's sidecar owns the data directory, and may replace restored data with its own newest backup.",
     ),
-    find({ metadata: { name, namespace = '' }, spec }) {
+    findEtcdConnection({ metadata: { name, namespace = '' }, spec }) {
       const etcd = getObject(spec, 'etcd');
       const port = (etcd?.['clientPort'] as number | undefined) ?? CLIENT_PORT;
       const host = `${name}-client.${namespace}.svc:${port}`;
       const ca = getObject(etcd, 'clientUrlTls', 'tlsCASecretRef');
       const caName = getString(ca, 'name');
       // Gardener hibernates a shoot by scaling its etcd to zero.
-      const state = { namespace, ...(spec?.['replicas'] === 0 && { suspend: true as const }) };
-      if (caName === undefined) return { ...state, endpoints: [`http://${host}`] };
+      const commonFields = { namespace, ...(spec?.['replicas'] === 0 && { suspend: true as const }) };
+      if (caName === undefined) return { ...commonFields, endpoints: [`http://${host}`] };
       const client = getReferenceName(etcd, 'clientUrlTls', 'clientTLSSecretRef');
       return {
-        ...state,
+        ...commonFields,
         endpoints: [`https://${host}`],
         tls: {
           ca: buildSecretEntry(caName, getString(ca, 'dataKey') ?? 'ca.crt'),
@@ -186,7 +186,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     // An `app` label on the k0smotron Cluster overrides `app=k0smotron`, so the StatefulSet is also recognized by its name.
     includes: ({ metadata: { name, labels } }) =>
       labels?.['app'] === 'k0smotron' || /^kmc-.+-etcd$/.test(name),
-    find(set) {
+    findEtcdConnection(set) {
       const connection = findLabelledEtcdConnection(set, 'cluster', (name) => ({
         // Cluster API names each Secret `<cluster>-<purpose>`, and stores a CA certificate under `tls.crt`.
         ca: buildSecretEntry(`${name}-etcd`, 'tls.crt'),
@@ -204,7 +204,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
       metadata.labels?.['app'] === 'vcluster-etcd'
         ? `vCluster deletes restored pods when it starts, unless its own restore has reset them. ${SEE_MANUAL}`
         : undefined,
-    find: (set) =>
+    findEtcdConnection: (set) =>
       findLabelledEtcdConnection(set, 'release', (name) => ({
         ca: buildSecretEntry(`${name}-certs`, 'etcd-ca.crt'),
         cert: buildSecretEntry(`${name}-certs`, 'apiserver-etcd-client.crt'),
@@ -216,7 +216,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     kind: 'EtcdCluster',
     plural: 'etcdclusters',
     restore: createOwnerRefusalCheck('operator.etcd.io', formatCannotPauseReason('etcd-operator')),
-    find({ metadata: { name, namespace = '' }, spec }) {
+    findEtcdConnection({ metadata: { name, namespace = '' }, spec }) {
       // Up to version 0.3, the members serve plain HTTP even if `spec.tls` makes the operator issue
       // certificates.
       return { namespace, endpoints: listMemberEndpoints(name, name, namespace, spec?.['size'], 'http://') };
@@ -226,7 +226,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     apiVersion: 'etcd-operator.cozystack.io/v1alpha2',
     kind: 'EtcdCluster',
     plural: 'etcdclusters',
-    find({ metadata: { name, namespace = '' }, spec }) {
+    findEtcdConnection({ metadata: { name, namespace = '' }, spec }) {
       const host = `${name}-client.${namespace}.svc:${CLIENT_PORT}`;
       const tls = getObject(spec, 'tls', 'client');
       if (tls === undefined) return { namespace, endpoints: [`http://${host}`] };
@@ -253,18 +253,18 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     kind: 'EtcdCluster',
     plural: 'etcdclusters',
     restore: createOwnerRefusalCheck('etcd.aenix.io', formatCannotPauseReason("Ænix's operator")),
-    find({ metadata: { name, namespace = '' }, spec }) {
+    findEtcdConnection({ metadata: { name, namespace = '' }, spec }) {
       const service = getReferenceName(spec, 'serviceTemplate', 'metadata') ?? name;
       const host = `${service}.${namespace}.svc:${CLIENT_PORT}`;
       const tls = getObject(spec, 'security', 'tls');
       const serverSecretName = getString(tls, 'serverSecret');
       if (serverSecretName === undefined) return { namespace, endpoints: [`http://${host}`] };
-      const ca = getString(tls, 'serverTrustedCASecret') ?? serverSecretName;
+      const caSecretName = getString(tls, 'serverTrustedCASecret') ?? serverSecretName;
       return {
         namespace,
         endpoints: [`https://${host}`],
         tls: {
-          ca: buildSecretEntry(ca, 'ca.crt'),
+          ca: buildSecretEntry(caSecretName, 'ca.crt'),
           ...buildClientCertificateEntries(getString(tls, 'clientSecret')),
         },
       };
@@ -274,7 +274,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     ...STATEFUL_SET,
     // A StatefulSet does not say whether its members use TLS. The `tls` setting of the discovery entry
     // decides.
-    find: (set) => findStatefulSetConnection(set, ''),
+    findEtcdConnection: (set) => findStatefulSetConnection(set, ''),
   },
 };
 
@@ -294,12 +294,12 @@ const HYPERSHIFT_KEYS = [
  * from that name.
  */
 function findLabelledEtcdConnection(
-  set: ControlPlaneObject,
+  statefulSet: ControlPlaneObject,
   label: string,
   buildTls: (name: string) => EtcdConnection['tls'],
 ): EtcdConnection | string {
-  const name = set.metadata.labels?.[label];
-  const connection = findStatefulSetConnection(set, 'https://');
+  const name = statefulSet.metadata.labels?.[label];
+  const connection = findStatefulSetConnection(statefulSet, 'https://');
   if (name === undefined) return `it has no label ${label}`;
   return typeof connection === 'string' ? connection : { ...connection, name, tls: buildTls(name) };
 }

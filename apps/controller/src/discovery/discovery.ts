@@ -39,7 +39,7 @@ export class Discovery {
     return this.#skippedObjects;
   }
 
-  async round(): Promise<void> {
+  async discoverAndApplyTargets(): Promise<void> {
     const management = this.#management;
     const existingTargets = management.targets.all();
     if (existingTargets === undefined) return;

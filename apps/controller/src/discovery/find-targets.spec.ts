@@ -274,9 +274,9 @@ describe('discovery of hosted control planes', () => {
     const warnings: unknown[] = [];
     const log = { warn: (_: string, fields: unknown) => warnings.push(fields) };
     const discovery = new Discovery(management, [{ kind: 'statefulset', spec: { store: 'main' } }], log);
-    await discovery.round();
+    await discovery.discoverAndApplyTargets();
     expect(made).toEqual([expect.stringContaining('/namespaces/there/backuptargets')]);
-    await discovery.round();
+    await discovery.discoverAndApplyTargets();
     const skipped = [
       {
         object: 'BackupTarget going/prod',
@@ -308,7 +308,7 @@ describe('discovery of hosted control planes', () => {
     const discover = [{ kind: 'statefulset' as const, spec: { store: 'main' } }];
     const runDiscovery = async (...there: BackupTarget[]): Promise<string[]> => {
       const management = { kube, targets: { all: () => there } } as unknown as ManagementCluster;
-      await new Discovery(management, discover, { warn: () => undefined }).round();
+      await new Discovery(management, discover, { warn: () => undefined }).discoverAndApplyTargets();
       return written.splice(0);
     };
     const place = '/apis/etcd-kloset.io/v1alpha1/namespaces/tenant/backuptargets';

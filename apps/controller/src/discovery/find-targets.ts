@@ -103,8 +103,8 @@ function buildTarget(
   object: ControlPlaneObject,
   spec: Readonly<Record<string, unknown>>,
 ): DiscoveredTarget | string {
-  const { apiVersion, kind, find } = KINDS[foundBy];
-  const connection = find(object);
+  const { apiVersion, kind, findEtcdConnection } = KINDS[foundBy];
+  const connection = findEtcdConnection(object);
   if (typeof connection === 'string') return connection;
   if (connection.endpoints.length === 0) return 'it has no etcd members';
   const { name, uid } = object.metadata;

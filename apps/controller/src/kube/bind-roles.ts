@@ -15,23 +15,23 @@ export async function bindRoles(
   roles: readonly string[],
   namespace: string,
 ): Promise<boolean> {
-  const review = await kube.create<{ status: { userInfo: { username: string } } }>(
+  const selfSubjectReview = await kube.create<{ status: { userInfo: { username: string } } }>(
     '/apis/authentication.k8s.io/v1/selfsubjectreviews',
     {},
   );
-  let isBound = false;
+  let hasAnyBinding = false;
   for (const role of roles) {
     try {
       await kube.create(buildNamespacedPath(`/apis/${RBAC}/v1`, 'rolebindings', namespace), {
         metadata: { name: `${role}-on-demand`, labels: { 'app.kubernetes.io/managed-by': 'etcd-kloset' } },
         roleRef: { apiGroup: RBAC, kind: 'ClusterRole', name: role },
-        subjects: [{ apiGroup: RBAC, kind: 'User', name: review.status.userInfo.username }],
+        subjects: [{ apiGroup: RBAC, kind: 'User', name: selfSubjectReview.status.userInfo.username }],
       });
-      isBound = true;
+      hasAnyBinding = true;
     } catch (error) {
       if (!(error instanceof KubeApiError) || error.retryable) throw error;
-      isBound ||= hasKubeStatus(error, 409);
+      hasAnyBinding ||= hasKubeStatus(error, 409);
     }
   }
-  return isBound;
+  return hasAnyBinding;
 }

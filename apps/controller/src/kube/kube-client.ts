@@ -131,8 +131,8 @@ export class KubeClient {
 
   async #sendRequest<Answer>(method: string, path: string, body?: object, attempt = 1): Promise<Answer> {
     const methodAndPath = `${method} ${path.replace(/\?.*/, '')}`;
-    const signedIn = await this.#getOrRefreshCredentials();
-    const { server, dispatcher, headers } = signedIn;
+    const session = await this.#getOrRefreshCredentials();
+    const { server, dispatcher, headers } = session;
     let response: Dispatcher.ResponseData;
     let text: string;
     try {
@@ -159,7 +159,7 @@ export class KubeClient {
     }
     if (response.statusCode === 401 && attempt === 1) {
       // Expire the cached credentials, because the kubeconfig or its token may have been renewed.
-      signedIn.until = 0;
+      session.until = 0;
       this.#kubeconfig.invalidate();
       return this.#sendRequest(method, path, body, attempt + 1);
     }
@@ -190,12 +190,12 @@ export class KubeClient {
 
   async #getOrRefreshCredentials(): Promise<SignedIn> {
     const lastSignIn = this.#signedIn;
-    const cachedResult = await lastSignIn?.catch(() => undefined);
-    if (cachedResult !== undefined && cachedResult.until > performance.now()) return cachedResult;
+    const cachedSession = await lastSignIn?.catch(() => undefined);
+    if (cachedSession !== undefined && cachedSession.until > performance.now()) return cachedSession;
     if (lastSignIn === this.#signedIn) {
       this.#signedIn = this.#loadCredentials();
       // Close the previous connections only after their running requests have finished or timed out.
-      setTimeout(() => void closeDispatcher(cachedResult), TIMEOUT_MS).unref();
+      setTimeout(() => void closeDispatcher(cachedSession), TIMEOUT_MS).unref();
     }
     return this.#signedIn!;
   }
@@ -240,9 +240,8 @@ function ignoreNotFound(error: unknown): undefined {
   return undefined;
 }
 
-async function closeDispatcher(signedIn: SignedIn | undefined): Promise<void> {
-  if (signedIn !== undefined && signedIn.dispatcher !== getGlobalDispatcher())
-    await signedIn.dispatcher.close();
+async function closeDispatcher(session: SignedIn | undefined): Promise<void> {
+  if (session !== undefined && session.dispatcher !== getGlobalDispatcher()) await session.dispatcher.close();
 }
 
 function parseErrorMessage(text: string): string {

@@ -24,7 +24,7 @@ export function watchObjects<Item extends KubeObject>(
   path: string,
   { onChange, onError }: WatchOptions,
 ): WatchedObjects<Item> {
-  const stop = new AbortController();
+  const stopController = new AbortController();
   let hasInitialList = false;
   const listObjects = async (): Promise<{ items: Item[]; metadata: object }> => {
     const { items, metadata } = await kube.list<Item>(path);
@@ -55,9 +55,9 @@ export function watchObjects<Item extends KubeObject>(
       onChange();
     });
   informer.on('error', (error: unknown) => {
-    if (stop.signal.aborted) return;
+    if (stopController.signal.aborted) return;
     onError(error);
-    void sleep(RECONNECT_DELAY_MS, undefined, { signal: stop.signal }).then(
+    void sleep(RECONNECT_DELAY_MS, undefined, { signal: stopController.signal }).then(
       () => informer.start(),
       () => undefined,
     );
@@ -66,7 +66,7 @@ export function watchObjects<Item extends KubeObject>(
   return {
     all: () => (hasInitialList ? (informer.list() as unknown as readonly Item[]) : undefined),
     stop: async () => {
-      stop.abort();
+      stopController.abort();
       await informer.stop();
     },
   };

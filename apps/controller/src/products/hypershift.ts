@@ -17,15 +17,20 @@ interface Pausable extends KubeObject {
  * Plans what to pause and stop. This includes the HostedCluster, which would otherwise undo the pause of its
  * HostedControlPlane and replace members that are down.
  *
- * @param locate returns the connection to the etcd of a HostedControlPlane, or the reason why it has none
+ * @param findEtcdConnection returns the connection to the etcd of a HostedControlPlane, or the reason why it has none
  */
 export async function planHyperShiftRestore(
   kube: KubeRequests,
-  set: StatefulSet,
-  locate: (controlPlane: KubeObject) => Connection | string,
+  statefulSet: StatefulSet,
+  findEtcdConnection: (controlPlane: KubeObject) => Connection | string,
 ): Promise<ProductSteps> {
-  const namespace = set.metadata.namespace!;
-  const controlPlanePath = buildNamespacedPath(API, 'hostedcontrolplanes', namespace, findOwner(set)!.name);
+  const namespace = statefulSet.metadata.namespace!;
+  const controlPlanePath = buildNamespacedPath(
+    API,
+    'hostedcontrolplanes',
+    namespace,
+    findOwner(statefulSet)!.name,
+  );
   const controlPlane = await kube.get<Pausable>(controlPlanePath);
   const [clusterNamespace = '', name = ''] =
     controlPlane.metadata.annotations?.['hypershift.openshift.io/cluster']?.split('/') ?? [];
@@ -44,7 +49,7 @@ export async function planHyperShiftRestore(
     value: 'true',
     previous: spec?.pausedUntil,
   });
-  const connection = locate(controlPlane);
+  const connection = findEtcdConnection(controlPlane);
   return {
     pauses: [
       buildPause('HostedCluster', clusterPath, await kube.get<Pausable>(clusterPath)),

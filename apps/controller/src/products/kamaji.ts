@@ -24,19 +24,19 @@ type LocateDataStore = (dataStore: KubeObject) => (Connection & { readonly names
 /** Plans to stop every tenant of the DataStores that this StatefulSet serves. Returns undefined if it serves none. */
 export async function planDataStoreRestore(
   kube: KubeRequests,
-  set: StatefulSet,
+  statefulSet: StatefulSet,
   isOwnEndpoint: (endpoint: string) => boolean,
-  locate: LocateDataStore,
+  findEtcdConnection: LocateDataStore,
 ): Promise<ProductSteps | undefined> {
   const connectionByDataStore = new Map<string, Connection>();
   for (const dataStore of await listDataStores(kube)) {
-    const location = locate(dataStore);
+    const dataStoreConnection = findEtcdConnection(dataStore);
     if (
-      typeof location !== 'string' &&
-      location.namespace === set.metadata.namespace &&
-      location.endpoints.some(isOwnEndpoint)
+      typeof dataStoreConnection !== 'string' &&
+      dataStoreConnection.namespace === statefulSet.metadata.namespace &&
+      dataStoreConnection.endpoints.some(isOwnEndpoint)
     )
-      connectionByDataStore.set(dataStore.metadata.name, location);
+      connectionByDataStore.set(dataStore.metadata.name, dataStoreConnection);
   }
   const [connection] = connectionByDataStore.values();
   if (connection === undefined) return undefined;
@@ -62,17 +62,17 @@ export async function planKamajiTenantRestore(
   runNamespace: string,
   { namespace, name }: NonNullable<RestoreSpec['into']['tenantControlPlane']>,
   isTargetEndpoint: (endpoint: string) => boolean,
-  locate: LocateDataStore,
+  findEtcdConnection: LocateDataStore,
 ): Promise<ProductSteps & { readonly prefix: string }> {
   const tenant = await kube.find<TenantControlPlane>(
     buildNamespacedPath(API, 'tenantcontrolplanes', namespace, name),
   );
   const endpointsByDataStore = new Map<string, readonly string[]>();
-  for (const tenantStore of tenant === undefined ? [] : listTenantDataStoreNames(tenant)) {
-    const dataStore = await kube.find<KubeObject>(`${API}/datastores/${encodeURIComponent(tenantStore)}`);
-    const location = dataStore && locate(dataStore);
-    if (typeof location === 'object' && location.namespace === runNamespace)
-      endpointsByDataStore.set(tenantStore, location.endpoints);
+  for (const dataStoreName of tenant === undefined ? [] : listTenantDataStoreNames(tenant)) {
+    const dataStore = await kube.find<KubeObject>(`${API}/datastores/${encodeURIComponent(dataStoreName)}`);
+    const dataStoreConnection = dataStore && findEtcdConnection(dataStore);
+    if (typeof dataStoreConnection === 'object' && dataStoreConnection.namespace === runNamespace)
+      endpointsByDataStore.set(dataStoreName, dataStoreConnection.endpoints);
   }
   if (tenant === undefined || endpointsByDataStore.size === 0) {
     throw notAllowedFailure(
@@ -114,13 +114,13 @@ function getTenantKeyPrefix({ status }: TenantControlPlane): string {
 async function requireNoOtherTenantInPrefix(
   kube: KubeRequests,
   tenant: TenantControlPlane,
-  restored: readonly string[],
+  restoredDataStores: readonly string[],
 ): Promise<void> {
   const { items } = await kube.list<TenantControlPlane>(`${API}/tenantcontrolplanes`);
   const overlappingTenant = items.find(
     (otherTenant) =>
       otherTenant.metadata.uid !== tenant.metadata.uid &&
-      listTenantDataStoreNames(otherTenant).some((name) => restored.includes(name)) &&
+      listTenantDataStoreNames(otherTenant).some((name) => restoredDataStores.includes(name)) &&
       getTenantKeyPrefix(otherTenant).startsWith(getTenantKeyPrefix(tenant)),
   )?.metadata;
   if (overlappingTenant === undefined) return;
@@ -129,18 +129,18 @@ async function requireNoOtherTenantInPrefix(
   );
 }
 
-/** A tenant's API server and controllers run in one Deployment of the same name. @param restored the DataStores that are restored */
+/** A tenant's API server and controllers run in one Deployment of the same name. @param restoredDataStores the DataStores that are restored */
 async function planTenantShutdown(
   kube: KubeRequests,
   tenants: readonly TenantControlPlane[],
-  restored: readonly string[],
+  restoredDataStores: readonly string[],
 ): Promise<ProductSteps> {
-  const names = tenants.map(({ metadata }) => ({ namespace: metadata.namespace!, name: metadata.name }));
+  const tenantRefs = tenants.map(({ metadata }) => ({ namespace: metadata.namespace!, name: metadata.name }));
   return {
     warnings: tenants.flatMap((tenant) => {
       const { namespace = '', name } = tenant.metadata;
       return listTenantDataStoreNames(tenant)
-        .filter((each) => !restored.includes(each))
+        .filter((each) => !restoredDataStores.includes(each))
         .map(
           (each) =>
             `the tenant ${namespace}/${name} also has data in the DataStore ${each}: restore that with a second run, to the same time`,
@@ -155,7 +155,7 @@ async function planTenantShutdown(
     })),
     clients: await readWorkloadReplicas(
       kube,
-      names.map((each) => ({ kind: 'Deployment', ...each })),
+      tenantRefs.map((each) => ({ kind: 'Deployment', ...each })),
     ),
   };
 }

@@ -10,7 +10,7 @@ export const dateTimeSchema = (description?: string): Schema => ({
   ...stringSchema(description),
   format: 'date-time',
 });
-export const integer = (description?: string): Schema => ({
+export const integerSchema = (description?: string): Schema => ({
   ...stringSchema(description),
   type: 'integer',
   format: 'int64',
@@ -32,7 +32,7 @@ export const CONDITIONS: Schema = {
       reason: stringSchema(),
       message: stringSchema(),
       lastTransitionTime: dateTimeSchema(),
-      observedGeneration: integer(),
+      observedGeneration: integerSchema(),
     },
     { required: ['type', 'status', 'reason', 'message', 'lastTransitionTime'] },
   ),
@@ -40,7 +40,7 @@ export const CONDITIONS: Schema = {
 
 /** The default of -1 tells kstatus that a resource is in progress until the controller has reconciled it. */
 export const OBSERVED_GENERATION: Schema = {
-  ...integer('The generation of the spec that this status describes.'),
+  ...integerSchema('The generation of the spec that this status describes.'),
   default: -1,
 };
 

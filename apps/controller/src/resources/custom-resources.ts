@@ -3,7 +3,7 @@ import {
   buildCrd,
   buildPrinterColumn,
   CONDITIONS,
-  integer,
+  integerSchema,
   objectSchema,
   OBSERVED_GENERATION,
   stringSchema,
@@ -45,7 +45,7 @@ export function buildCustomResources(): object[] {
 const SNAPSHOT = objectSchema({
   snapshot: stringSchema(),
   time: dateTimeSchema(),
-  revision: integer(),
+  revision: integerSchema(),
   proof: stringSchema(),
 });
 
@@ -147,7 +147,7 @@ const RUN_SPEC = objectSchema(
       maxLength: 64,
     },
     deadlineSeconds: {
-      ...integer('The run fails if it has not finished this many seconds after it was created.'),
+      ...integerSchema('The run fails if it has not finished this many seconds after it was created.'),
       minimum: 1,
       maximum: 604_800,
       default: 14_400,
@@ -165,7 +165,7 @@ const RUN_STATUS = objectSchema({
   observedGeneration: OBSERVED_GENERATION,
   phase: { ...stringSchema('Pending, Running, Complete or Failed.'), default: 'Pending' },
   job: stringSchema('The ID of the backup job in the etcd-kloset API.'),
-  asked: integer('How many times the controller has requested a backup for this run.'),
+  asked: integerSchema('How many times the controller has requested a backup for this run.'),
   isOlder: {
     type: 'boolean',
     description:
@@ -174,7 +174,7 @@ const RUN_STATUS = objectSchema({
   startedAt: dateTimeSchema(),
   finishedAt: dateTimeSchema(),
   snapshot: stringSchema(),
-  revision: integer(),
+  revision: integerSchema(),
   proof: stringSchema(),
   recoverySeconds: {
     type: 'number',

@@ -3,7 +3,7 @@ import {
   buildCrd,
   buildPrinterColumn,
   CONDITIONS,
-  integer,
+  integerSchema,
   objectSchema,
   OBSERVED_GENERATION,
   stringSchema,
@@ -70,7 +70,7 @@ function buildRestoreSpecSchema(): Schema {
         maxLength: 100,
       },
       revision: {
-        ...integer('Restores the state at this revision.'),
+        ...integerSchema('Restores the state at this revision.'),
         minimum: 1,
         maximum: Number.MAX_SAFE_INTEGER,
       },
@@ -151,7 +151,7 @@ function buildRestoreSpecSchema(): Schema {
     ),
   );
   const stepTimeoutSchema = {
-    ...integer('A step that takes longer fails, and the restore is rolled back.'),
+    ...integerSchema('A step that takes longer fails, and the restore is rolled back.'),
     minimum: 30,
     maximum: 86_400,
     default: 900,
@@ -203,7 +203,7 @@ const STATUS = objectSchema({
   ),
   state: stringSchema("The controller's own record of an active run."),
   outcome: stringSchema('Which data the destination has: Restored, RolledBack, Unchanged or Abandoned.'),
-  downtimeSeconds: integer('The time from stopping the clients until they were ready again.'),
+  downtimeSeconds: integerSchema('The time from stopping the clients until they were ready again.'),
   finishedAt: dateTimeSchema(),
   error: objectSchema({ code: stringSchema(), message: stringSchema() }),
   conditions: CONDITIONS,

@@ -90,8 +90,8 @@ function resolveSecretReferenceFields(
     const value = fields[field];
     if (value === undefined || value === null) continue;
     if (FILE.test(key)) {
-      const { secretName, key: entry = getDefaultSecretKey(field) } = value as Partial<SecretEntry>;
-      resolvedFields[key] = resolveReference({ field, secretName: secretName ?? '', key: entry });
+      const { secretName, key: secretKey = getDefaultSecretKey(field) } = value as Partial<SecretEntry>;
+      resolvedFields[key] = resolveReference({ field, secretName: secretName ?? '', key: secretKey });
     } else {
       resolvedFields[key] =
         property.properties === undefined || typeof value !== 'object'

@@ -83,7 +83,7 @@ export async function reconcileRestoreRun(options: DriveOptions, knownRun: Resto
   const lock = new NamespaceLock(kube, knownRun, options.identity);
   let isPolicyEnforced = false;
   /** Returns the status of a run that has to wait, or undefined if its plan may be executed. */
-  const findWaitingStatus = async (run: RestoreRun): Promise<RestoreStatus | undefined> => {
+  const planOrBuildWaitingStatus = async (run: RestoreRun): Promise<RestoreStatus | undefined> => {
     isPolicyEnforced ||= await isAdmissionPolicyEnforced(kube, run);
     if (!isPolicyEnforced) return buildStatusWithMessage(run, NO_POLICY);
     if (run.status?.plan !== undefined) return undefined;
@@ -100,13 +100,13 @@ export async function reconcileRestoreRun(options: DriveOptions, knownRun: Resto
         await setFinalizer(kube, run, false);
         return;
       }
-      const waitingStatus = await findWaitingStatus(run);
+      const waitingStatus = await planOrBuildWaitingStatus(run);
       if (waitingStatus !== undefined) {
         await saveStatus(kube, run, waitingStatus);
         return;
       }
       const { heldUntil } = lock;
-      if (!(await lock.acquire())) {
+      if (!(await lock.tryAcquireOrRenew())) {
         if (!isRestoreActive(run)) await saveStatus(kube, run, buildStatusWithMessage(run, NOT_ITS_TURN));
         return;
       }
@@ -147,13 +147,16 @@ async function startOrAdvanceRun(
   if (!isRestoreActive(run)) {
     const status = await replanAndStartIfApproved(options, run);
     // Acquire the Lease again, because it may have expired during planning.
-    if (!(await lock.acquire())) return false;
+    if (!(await lock.tryAcquireOrRenew())) return false;
     await saveStatus(kube, run, status);
     if (status.approval !== undefined)
       log.info('A restore was approved.', { ...logFields, approvedBy: status.approval.by });
     return status.phase === 'Running' || status.phase === 'Failed';
   }
-  const { status, hasFailed = false } = await runCurrentStep({ ...options, kube: lock.guardWrites() }, run);
+  const { status, hasFailed = false } = await runCurrentStep(
+    { ...options, kube: lock.createLeaseGuardedClient() },
+    run,
+  );
   await saveStatus(kube, run, status);
   const step = status.steps![run.status!.steps!.length - 1]!;
   if (step.finishedAt !== undefined) log.info('A step of a restore has ended.', { ...logFields, step });

@@ -46,10 +46,10 @@ export function buildJobName({ run, plan }: PlanContext, suffix: string): string
 
 /** The metadata of an object that Kubernetes deletes together with the run. */
 export function buildOwnedMetadata(
-  { metadata: { name: owner, uid } }: RestoreRun,
+  { metadata: { name: runName, uid } }: RestoreRun,
   name: string,
 ): { readonly name: string; readonly labels: object; readonly ownerReferences: object[] } {
-  const ownerReferences = [{ apiVersion: `${GROUP}/${VERSION}`, kind: 'RestoreRun', name: owner, uid }];
+  const ownerReferences = [{ apiVersion: `${GROUP}/${VERSION}`, kind: 'RestoreRun', name: runName, uid }];
   return { name, labels: { [RUN_LABEL]: uid }, ownerReferences };
 }
 
@@ -74,19 +74,19 @@ export function buildJob(
   const { config, run, plan } = context;
   const { image, imagePullSecrets, jobMemory } = config.restores;
   const name = buildJobName(context, suffix);
-  const secrets = [
+  const secretProjections = [
     ...listSecretReferences(plan.destination.connection as TargetSpec),
     ...(download === undefined ? [] : [{ secretName: name, key: 'ticket', field: 'ticket' }]),
   ].map(({ secretName, key, field }) => ({ secret: { name: secretName, items: [{ key, path: field }] } }));
   const volumes = [
     { name: 'scratch', mountPath: '/tmp', source: { emptyDir: {} } },
-    ...(secrets.length === 0
+    ...(secretProjections.length === 0
       ? []
       : [
           {
             name: 'secrets',
             mountPath: SECRETS_MOUNT,
-            source: { projected: { sources: secrets, defaultMode: 0o440 } },
+            source: { projected: { sources: secretProjections, defaultMode: 0o440 } },
           },
         ]),
     ...(volume === undefined

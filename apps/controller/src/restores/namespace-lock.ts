@@ -52,7 +52,7 @@ export class NamespaceLock {
   }
 
   /** Returns a client that refuses to write once the Lease is about to expire. */
-  guardWrites(): KubeRequests {
+  createLeaseGuardedClient(): KubeRequests {
     const kube = this.#kube;
     const writeIfLockHeld = <Result>(write: () => Promise<Result>): Promise<Result> =>
       Date.now() < this.heldUntil
@@ -74,7 +74,7 @@ export class NamespaceLock {
   }
 
   /** Takes or renews the Lease. Returns false while another controller or another run has it. */
-  async acquire(): Promise<boolean> {
+  async tryAcquireOrRenew(): Promise<boolean> {
     const path = buildObjectPath('Lease', this.#namespace, NAME);
     const lease = await this.#readLease();
     const now = Date.now();

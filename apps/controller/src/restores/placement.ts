@@ -37,13 +37,13 @@ export class Placement {
   readonly #nodes: readonly Node[];
   readonly #rules: readonly SpreadRule[];
 
-  private constructor(set: StatefulSet, selected: readonly Node[]) {
-    this.#nodes = selected.filter((node) => canNodeAcceptPod(node, set.spec.template.spec));
-    this.#rules = listSpreadRules(set, selected);
+  private constructor(statefulSet: StatefulSet, selected: readonly Node[]) {
+    this.#nodes = selected.filter((node) => canNodeAcceptPod(node, statefulSet.spec.template.spec));
+    this.#rules = listSpreadRules(statefulSet, selected);
   }
 
-  static async read(kube: KubeRequests, set: StatefulSet): Promise<Placement> {
-    return new Placement(set, await listNodesMatchingPod(kube, set.spec.template.spec));
+  static async read(kube: KubeRequests, statefulSet: StatefulSet): Promise<Placement> {
+    return new Placement(statefulSet, await listNodesMatchingPod(kube, statefulSet.spec.template.spec));
   }
 
   isReachable(location: Location): boolean {
@@ -54,7 +54,7 @@ export class Placement {
    * Chooses the location for a member that has no reachable volume: the zone with the fewest members, and a node that
    * has no member.
    */
-  relocate(otherLocations: readonly Location[]): Location {
+  chooseNewLocation(otherLocations: readonly Location[]): Location {
     let candidates = this.#nodes;
     const matchExpressions: Requirement[] = [];
     const narrowCandidates = (requirement: Requirement): void => {
@@ -80,7 +80,7 @@ export class Placement {
   }
 
   /** Returns why the scheduler could not start all members on volumes in these places. */
-  findObstacle(locations: readonly Location[]): string | undefined {
+  findUnschedulableReason(locations: readonly Location[]): string | undefined {
     if (!locations.every((location) => this.isReachable(location)))
       return 'a member would have no node that is ready and accepts it';
     const violatedRule = this.#rules.find(({ key, allows }) => {
@@ -101,7 +101,7 @@ export class Placement {
   }
 
   /** Returns an explanation if the new volumes span fewer zones or nodes than the old volumes that are still reachable. */
-  findLostSpread(
+  describeReducedSpread(
     oldLocations: readonly Location[],
     restoredLocations: readonly Location[],
   ): string | undefined {
@@ -136,12 +136,12 @@ export class Placement {
 
 /** Describes a location for people, such as `topology.kubernetes.io/zone=b`. */
 export function formatLocation(location: Location): string {
-  const values = (location ?? [])
+  const labelTexts = (location ?? [])
     .flatMap(({ matchExpressions = [], matchFields = [] }) => [...matchExpressions, ...matchFields])
     .flatMap(({ key, operator, values: names = [] }) =>
       operator === 'In' ? [`${key}=${names.join(',')}`] : [],
     );
-  return values.join(' ') || 'any node';
+  return labelTexts.join(' ') || 'any node';
 }
 
 function listTopologyDomains(nodes: readonly Node[], key: string): string[] {
@@ -152,14 +152,14 @@ function listSpreadRules({ spec: { template } }: StatefulSet, nodes: readonly No
   const { affinity, topologySpreadConstraints = [] } = template.spec;
   const selectsMembers = ({ labelSelector }: { readonly labelSelector?: LabelSelector }): boolean =>
     labelSelector !== undefined && matchesSelector(template.metadata?.labels, labelSelector);
-  const antiAffinity = (affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [])
+  const antiAffinityRules = (affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [])
     .filter(selectsMembers)
     .map(({ topologyKey }): SpreadRule => ({
       key: topologyKey,
       name: 'required anti-affinity',
       allows: (counts) => Math.max(...counts.values()) <= 1,
     }));
-  const constraints = topologySpreadConstraints
+  const topologySpreadRules = topologySpreadConstraints
     .filter((each) => each.whenUnsatisfiable === 'DoNotSchedule' && selectsMembers(each))
     .map(({ topologyKey, maxSkew, minDomains = 1, nodeTaintsPolicy }): SpreadRule => {
       // By default, the scheduler counts a zone in a spread constraint even when all of the zone's nodes are lost.
@@ -177,5 +177,5 @@ function listSpreadRules({ spec: { template } }: StatefulSet, nodes: readonly No
         },
       };
     });
-  return [...antiAffinity, ...constraints];
+  return [...antiAffinityRules, ...topologySpreadRules];
 }

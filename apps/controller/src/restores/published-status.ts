@@ -31,11 +31,11 @@ export function toPublishedStatus(status: RestoreStatus): RestoreStatus {
     strayVolumes,
   };
   // A refused run shows its error in `plan.summary`, so that one command can wait for and print either the plan or the refusal.
-  const refusal = status.error && { summary: `Refused: ${status.error.message}\n` };
+  const refusalPlaceholderPlan = status.error && { summary: `Refused: ${status.error.message}\n` };
   const failedSteps = steps?.filter(({ hasFailed }) => hasFailed === true).slice(0, 1) ?? [];
   const publishedStatus = {
     ...otherFields,
-    plan: plan === undefined ? refusal : shownPlan,
+    plan: plan === undefined ? refusalPlaceholderPlan : shownPlan,
     steps:
       steps &&
       [...new Set([...failedSteps, steps.at(-1)!])].map(

@@ -82,7 +82,7 @@ describe('the problems of RestoreRuns', () => {
     let isDown = true;
     const report = createProblemReporter(
       {
-        reportProblems: (source, items) =>
+        replaceReportedProblems: (source, items) =>
           isDown
             ? Promise.reject(new Error('down'))
             : Promise.resolve(void sent.push([source, items.length])),

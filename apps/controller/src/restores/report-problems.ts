@@ -17,21 +17,21 @@ const BLOCKED_MS = 5 * 60_000;
 
 /** Returns a function that puts the runs that need attention into the API's list of open problems. */
 export function createProblemReporter(
-  api: Pick<RestoreApi, 'reportProblems'>,
+  api: Pick<RestoreApi, 'replaceReportedProblems'>,
   management: string | undefined,
 ): (runs: readonly RestoreRun[]) => Promise<void> {
-  const source = management === undefined ? 'restore-runs' : `restore-runs.${management}`;
+  const reporterName = management === undefined ? 'restore-runs' : `restore-runs.${management}`;
   let lastReport: { readonly items: readonly ReportedProblem[]; readonly at: number } | undefined;
   return async (runs) => {
-    const items = listRunProblems(runs, management);
+    const problems = listRunProblems(runs, management);
     if (
       lastReport !== undefined &&
-      isDeepStrictEqual(items, lastReport.items) &&
+      isDeepStrictEqual(problems, lastReport.items) &&
       performance.now() - lastReport.at < RENEW_MS
     )
       return;
-    await api.reportProblems(source, items);
-    lastReport = { items, at: performance.now() };
+    await api.replaceReportedProblems(reporterName, problems);
+    lastReport = { items: problems, at: performance.now() };
   };
 }
 
@@ -40,10 +40,10 @@ export function listRunProblems(
   runs: readonly RestoreRun[],
   management: string | undefined,
 ): ReportedProblem[] {
-  const newestFirst = runs.toSorted((a, b) =>
+  const runsNewestFirst = runs.toSorted((a, b) =>
     b.metadata.creationTimestamp!.localeCompare(a.metadata.creationTimestamp!),
   );
-  const problems = newestFirst.flatMap((run) => {
+  const problems = runsNewestFirst.flatMap((run) => {
     const problem = buildStuckRunProblem(run) ?? findFailedRunProblem(run, runs);
     return problem === undefined ? [] : [{ run, problem }];
   });
@@ -51,10 +51,11 @@ export function listRunProblems(
     .slice(0, MAX_ITEMS)
     .map(({ run: { metadata, spec }, problem }) => {
       const { namespace = '', name } = metadata;
-      const source = parseClusterName(spec.from.cluster, management);
+      const sourceTarget = parseClusterName(spec.from.cluster, management);
       // Use the source cluster only if it is in the run's namespace. A run may name any cluster, but must not raise a
       // problem for a cluster of another namespace.
-      const target = spec.into.target ?? (source?.namespace === namespace ? source.name : undefined);
+      const target =
+        spec.into.target ?? (sourceTarget?.namespace === namespace ? sourceTarget.name : undefined);
       const cluster = formatClusterName(management, { namespace, name: target ?? '' });
       return {
         ...problem,

@@ -53,16 +53,18 @@ export function startRestoreReconciler(
     onError: (error) => (watchError = error),
   });
   const runningTasksByUid = new Map<string, Promise<void>>();
-  const triedAt = new Map<string, number>();
+  const lastAttemptTimes = new Map<string, number>();
   const buildAttemptKey = ({ metadata, status }: RestoreRun): string =>
     JSON.stringify([metadata.uid, metadata.deletionTimestamp, metadata.annotations, status?.phase]);
 
   const loop = startBackgroundLoop({ name: 'restores', log, everyMs: ROUND_INTERVAL_MS }, (signal) => {
     updatePausedClusters();
     const pendingRuns = (runs.all() ?? []).filter(needsWork);
-    const keys = new Set(pendingRuns.flatMap((run) => [buildAttemptKey(run), run.metadata.namespace]));
-    for (const key of triedAt.keys()) if (!keys.has(key)) triedAt.delete(key);
-    const getLastAttemptTime = (key: string): number => triedAt.get(key) ?? -RETRY_MS;
+    const pendingAttemptKeys = new Set(
+      pendingRuns.flatMap((run) => [buildAttemptKey(run), run.metadata.namespace]),
+    );
+    for (const key of lastAttemptTimes.keys()) if (!pendingAttemptKeys.has(key)) lastAttemptTimes.delete(key);
+    const getLastAttemptTime = (key: string): number => lastAttemptTimes.get(key) ?? -RETRY_MS;
     const compareByLastAttempt = (a: RestoreRun, b: RestoreRun): number =>
       getLastAttemptTime(a.metadata.namespace!) - getLastAttemptTime(b.metadata.namespace!) ||
       getLastAttemptTime(buildAttemptKey(a)) - getLastAttemptTime(buildAttemptKey(b));
@@ -92,7 +94,7 @@ export function startRestoreReconciler(
         )
         .finally(() => {
           runningTasksByUid.delete(uid);
-          triedAt.set(buildAttemptKey(run), performance.now()).set(namespace, performance.now());
+          lastAttemptTimes.set(buildAttemptKey(run), performance.now()).set(namespace, performance.now());
         });
       runningTasksByUid.set(uid, completion);
     }
@@ -100,12 +102,12 @@ export function startRestoreReconciler(
       ? Promise.reject(watchError)
       : Promise.resolve();
   });
-  const report = createProblemReporter(environment.api, environment.management);
+  const reportProblems = createProblemReporter(environment.api, environment.management);
   const reportLoop = startBackgroundLoop(
     { name: 'restore problems', log, everyMs: REPORT_INTERVAL_MS },
     async () => {
       const allRuns = runs.all();
-      if (allRuns !== undefined) await report(allRuns);
+      if (allRuns !== undefined) await reportProblems(allRuns);
     },
   );
   return {

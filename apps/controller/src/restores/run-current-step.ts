@@ -50,11 +50,11 @@ export async function runCurrentStep(
     failure = toPermanentFailure(error);
     // Skip the step if the namespace is terminating, because nothing can be created there. The volumes keep the reclaim
     // policy Retain.
-    const isTerminating =
+    const isNamespaceTerminating =
       !canRollBack && (await isCausedByNamespaceDeletion(environment.kube, run.metadata.namespace!, error));
-    const record = PUT_BACK.includes(currentStep.name) ? ({ outcome: 'Abandoned' } as const) : {};
-    result = isTerminating
-      ? doneResult('Skipped, because the namespace is being deleted.', record)
+    const statusPatch = PUT_BACK.includes(currentStep.name) ? ({ outcome: 'Abandoned' } as const) : {};
+    result = isNamespaceTerminating
+      ? doneResult('Skipped, because the namespace is being deleted.', statusPatch)
       : waitingResult(describeError(error));
   }
   const recordedStatus = { ...status, ...result.record };
@@ -99,8 +99,8 @@ function beginRollback(status: RestoreStatus, error: Failure, now: Date): Restor
     hasFailed: true,
     finishedAt: now.toISOString(),
   });
-  const rollingBack = { ...status, steps, error, phase: 'RollingBack' } as const;
-  return beginStep(rollingBack, listCurrentPhaseSteps(rollingBack)[0]!, now);
+  const rollbackStatus = { ...status, steps, error, phase: 'RollingBack' } as const;
+  return beginStep(rollbackStatus, listCurrentPhaseSteps(rollbackStatus)[0]!, now);
 }
 
 function finishStep(

@@ -17,7 +17,7 @@ import {
   pauseBackups,
   pinSafetyBackup,
   determineUsersToRestore,
-  requestBackup,
+  requestPostRestoreBackup,
   takeSafetyBackup,
 } from './steps/backup-steps.ts';
 import { restartEtcd } from './steps/restart-etcd.ts';
@@ -28,7 +28,7 @@ import {
   checkNewVolumePlacement,
   discardNewVolumes,
   restoreIntoNewVolumes,
-  findReleasedVolumes,
+  recordReleasedVolumes,
   createKeepUnusedVolumesStep,
   rollBackVolumeSwap,
   retainVolumes,
@@ -74,11 +74,11 @@ export const STEPS = {
   WriteKeys: writeRestoredTenantKeys,
   StartClients: startClients,
   ResumeOperator: resumeOperator,
-  RequestBackup: requestBackup,
+  RequestBackup: requestPostRestoreBackup,
   AwaitClients: awaitClientsReady,
   RemoveJobs: removeJobs,
   KeepOldVolumes: createKeepUnusedVolumesStep('old'),
-  FindReleasedVolumes: findReleasedVolumes,
+  FindReleasedVolumes: recordReleasedVolumes,
   PinBackup: pinSafetyBackup,
   AwaitBackup: awaitPostRestoreBackup,
   // Only a rollback has these steps.

@@ -9,7 +9,7 @@ export interface NextStatus extends Omit<RunStatus, 'conditions'> {
 }
 
 interface RunContext {
-  readonly api: Pick<KlosetApi, 'backUp' | 'job' | 'cluster'>;
+  readonly api: Pick<KlosetApi, 'requestBackup' | 'getJob' | 'getCluster'>;
   readonly run: Omit<BackupRun, 'spec'> & { readonly spec: Pick<BackupRun['spec'], 'labels' | 'newCluster'> };
   /** The name of the cluster in the API. */
   readonly cluster: string;
@@ -43,7 +43,7 @@ export async function advanceBackupRun({ api, run, cluster, now }: RunContext): 
     const labelConflict = await findLabelConflict(api, run, cluster);
     if (labelConflict !== undefined) return toFailedStatus(status, labelConflict, now);
     const { labels, newCluster } = run.spec;
-    const { job, joined: hasJoined } = await api.backUp(
+    const { job, joined: hasJoined } = await api.requestBackup(
       cluster,
       `${run.metadata.uid!}-${requestCount}`,
       labels,
@@ -76,26 +76,26 @@ export async function advanceBackupRun({ api, run, cluster, now }: RunContext): 
 
 /** Acknowledges the cluster's mass deletions. A repeated attempt finds none, which is no failure. */
 export async function acknowledgeMassDeletions(
-  api: Pick<KlosetApi, 'acknowledge'>,
+  api: Pick<KlosetApi, 'acknowledgeMassDeletions'>,
   cluster: string,
 ): Promise<void> {
   try {
-    await api.acknowledge(cluster);
+    await api.acknowledgeMassDeletions(cluster);
   } catch (error) {
     if (!(error instanceof ApiProblem && error.code === 'problem.not-found')) throw error;
   }
 }
 
 /** Accepts the snapshots up to `snapshot`. @returns whether the maintenance worker has done it */
-export async function acceptRetention(
+export async function requestRetentionAcceptance(
   { api, run, cluster, now }: RunContext & { readonly api: KlosetApi },
   snapshot: string,
-  requestedAt: Map<string, number>,
+  requestTimesByRunUid: Map<string, number>,
 ): Promise<boolean> {
   const uid = run.metadata.uid!;
-  if (now.getTime() - (requestedAt.get(uid) ?? -Infinity) < REQUEST_INTERVAL_MS) return false;
+  if (now.getTime() - (requestTimesByRunUid.get(uid) ?? -Infinity) < REQUEST_INTERVAL_MS) return false;
   if ((await api.acceptRetention(cluster, snapshot)).state === 'done') return true;
-  requestedAt.set(uid, now.getTime());
+  requestTimesByRunUid.set(uid, now.getTime());
   return false;
 }
 
@@ -105,7 +105,7 @@ async function findClusterJob(
   cluster: string,
 ): Promise<JobView | undefined> {
   try {
-    const job = await api.job(id);
+    const job = await api.getJob(id);
     // Ignore a job of another cluster, because a user who can write the status could enter another tenant's job ID.
     return job.cluster === cluster ? job : undefined;
   } catch (error) {
@@ -145,7 +145,7 @@ async function findLabelConflict(
   cluster: string,
 ): Promise<RunStatus['error'] | undefined> {
   if (Object.keys(labels).length === 0) return undefined;
-  const { labels: clusterLabels } = await api.cluster(cluster);
+  const { labels: clusterLabels } = await api.getCluster(cluster);
   const conflictingLabel = Object.entries(labels).find(
     ([key, value]) =>
       key.startsWith(`${GROUP}/`) || (Object.hasOwn(clusterLabels, key) && clusterLabels[key] !== value),
@@ -164,10 +164,10 @@ async function findLabelConflict(
  */
 export async function advanceDrillRun(
   { api, run, cluster, now }: RunContext & { readonly api: KlosetApi },
-  askedAt: Map<string, number>,
+  requestTimesByRunUid: Map<string, number>,
 ): Promise<NextStatus> {
   const { conditions: _, ...status } = run.status ?? { phase: 'Pending' };
-  const { newest: newestSnapshot, drill } = (await api.cluster(cluster)).status;
+  const { newest: newestSnapshot, drill } = (await api.getCluster(cluster)).status;
   if (newestSnapshot === undefined)
     return { ...status, waitsFor: 'The BackupTarget has no backup to test yet.' };
   // Save the start time before requesting the drill, so that the result can be attributed to this run after a
@@ -181,9 +181,9 @@ export async function advanceDrillRun(
     drill.snapshot >= status.snapshot!;
   if (!isDrillOfThisRun) {
     const uid = run.metadata.uid!;
-    if (now.getTime() - (askedAt.get(uid) ?? -Infinity) >= REQUEST_INTERVAL_MS) {
-      await api.drill(cluster);
-      askedAt.set(uid, now.getTime());
+    if (now.getTime() - (requestTimesByRunUid.get(uid) ?? -Infinity) >= REQUEST_INTERVAL_MS) {
+      await api.requestDrill(cluster);
+      requestTimesByRunUid.set(uid, now.getTime());
     }
     return { ...status, waitsFor: 'Waiting for a drill-worker to finish the test restore.' };
   }

@@ -11,7 +11,7 @@ describe('reconciling BackupRuns', () => {
     const old = buildResourcePath('backupruns', { namespace: 'bank', name: 'old' });
     controller.kube.put(old, { spec, status: { phase: 'Failed', observedGeneration: -1 } });
     await until(() => controller.management.runs.all()!.length === 31);
-    await controller.runs.round();
+    await controller.runs.reconcileAll();
     const active = (path: string): unknown =>
       controller.kube
         .get(path)!
@@ -70,7 +70,7 @@ describe('reconciling BackupRuns', () => {
     expect([controller.api.acceptances, controller.api.backups]).toEqual([['shop.web reviewed'], []]);
     expect(readStatus('allowed')).toMatchObject({ phase: 'Pending' });
     controller.api.hasMaintenanceWorker = true;
-    await controller.runs.round(new Date(Date.now() + 30_000));
+    await controller.runs.reconcileAll(new Date(Date.now() + 30_000));
     expect([controller.api.acceptances.length, controller.api.backups.length]).toEqual([2, 1]);
   });
 

@@ -13,7 +13,7 @@ import { findMatchingRule } from '../targets/namespace-rules.ts';
 import {
   toFailedStatus,
   isFinished,
-  acceptRetention,
+  requestRetentionAcceptance,
   acknowledgeMassDeletions,
   advanceBackupRun,
   advanceDrillRun,
@@ -64,7 +64,7 @@ export class RunReconciler {
     this.#management = management;
   }
 
-  async round(now = new Date()): Promise<void> {
+  async reconcileAll(now = new Date()): Promise<void> {
     // A run that an earlier release finished lacks the status fields that kstatus reads.
     const pendingRuns = (this.#management.runs.all() ?? []).filter(
       (run) => !isFinished(run) || run.status?.observedGeneration === -1,
@@ -80,13 +80,14 @@ export class RunReconciler {
    * Orders runs round-robin by namespace, so that many runs in one namespace do not delay a run in another.
    */
   #orderRoundRobinByNamespace(runs: readonly BackupRun[]): BackupRun[] {
-    const getLastServedTime = ({ metadata }: BackupRun): number =>
+    const getNamespaceServedTime = ({ metadata }: BackupRun): number =>
       this.#namespaceServedAt.get(metadata.namespace!) ?? 0;
     const getLastReconciledTime = ({ metadata }: BackupRun): number =>
       this.#reconciledAt.get(metadata.uid!) ?? 0;
     const sortedRuns = runs.toSorted(
       (a, b) =>
-        getLastServedTime(a) - getLastServedTime(b) || getLastReconciledTime(a) - getLastReconciledTime(b),
+        getNamespaceServedTime(a) - getNamespaceServedTime(b) ||
+        getLastReconciledTime(a) - getLastReconciledTime(b),
     );
     return interleaveByNamespace(sortedRuns, ({ metadata }) => metadata.namespace!);
   }
@@ -140,7 +141,7 @@ export class RunReconciler {
       if (acceptedSnapshot !== undefined) {
         const rule = findMatchingRule(this.#rules, { management: management.name, namespace: namespace! });
         if (rule?.allowAcceptRetention !== true) return toFailedStatus(status, ACCEPTANCE_NOT_ALLOWED, now);
-        if (!(await acceptRetention(runContext, acceptedSnapshot, this.#acceptanceRequestedAt)))
+        if (!(await requestRetentionAcceptance(runContext, acceptedSnapshot, this.#acceptanceRequestedAt)))
           return { ...status, waitsFor: 'Waiting for the maintenance worker to accept the snapshots.' };
       }
       if (run.spec.acknowledge === true && status.phase === 'Pending')
@@ -167,14 +168,16 @@ export class RunReconciler {
   }
 
   #dropStateExceptForRuns(pendingRuns: readonly BackupRun[]): void {
-    const keys = new Set(pendingRuns.flatMap(({ metadata }) => [metadata.uid, metadata.namespace]));
+    const pendingUidsAndNamespaces = new Set(
+      pendingRuns.flatMap(({ metadata }) => [metadata.uid, metadata.namespace]),
+    );
     for (const trackedMap of [
       this.#reconciledAt,
       this.#drillRequestedAt,
       this.#acceptanceRequestedAt,
       this.#namespaceServedAt,
     ])
-      for (const key of trackedMap.keys()) if (!keys.has(key)) trackedMap.delete(key);
+      for (const key of trackedMap.keys()) if (!pendingUidsAndNamespaces.has(key)) trackedMap.delete(key);
   }
 }
 

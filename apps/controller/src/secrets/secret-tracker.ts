@@ -46,7 +46,7 @@ interface Tracked {
 export class SecretTracker {
   readonly #kube: Pick<KubeClient, 'find'>;
   readonly #digestKey: string;
-  readonly #tracked = new Map<string, Tracked>();
+  readonly #stateByTargetUid = new Map<string, Tracked>();
 
   /** @param digestKey a secret that all controllers share, so that a tag cannot be used to guess a password */
   constructor(kube: Pick<KubeClient, 'find'>, digestKey: string) {
@@ -54,9 +54,9 @@ export class SecretTracker {
     this.#digestKey = digestKey;
   }
 
-  /** Whether {@link check} would read all Secrets of the target. */
+  /** Whether {@link getOrRefreshState} would read all Secrets of the target. */
   needsFullRead({ metadata }: BackupTarget): boolean {
-    const trackedState = this.#tracked.get(metadata.uid!);
+    const trackedState = this.#stateByTargetUid.get(metadata.uid!);
     return (
       trackedState === undefined ||
       trackedState.generation !== metadata.generation ||
@@ -68,15 +68,15 @@ export class SecretTracker {
    * Returns the state of the target's Secrets, and rereads those whose refresh interval has passed.
    * @throws TargetProblem; ControllerError
    */
-  async check(target: BackupTarget): Promise<SecretsState> {
-    if (this.needsFullRead(target)) return this.read(target);
-    const trackedState = this.#tracked.get(target.metadata.uid!)!;
+  async getOrRefreshState(target: BackupTarget): Promise<SecretsState> {
+    if (this.needsFullRead(target)) return this.readAllSecrets(target);
+    const trackedState = this.#stateByTargetUid.get(target.metadata.uid!)!;
     const { result } = trackedState;
     if ('error' in result) throw result.error;
     if (trackedState.credentialsDueAt <= performance.now()) {
       const credentials = await this.#awaitAndCacheFailure(target, readCredentials(this.#kube, target));
-      if (this.#digest(credentials) !== result.credentialsDigest) return this.read(target);
-      this.#tracked.set(target.metadata.uid!, {
+      if (this.#digest(credentials) !== result.credentialsDigest) return this.readAllSecrets(target);
+      this.#stateByTargetUid.set(target.metadata.uid!, {
         ...trackedState,
         credentialsDueAt: performance.now() + CREDENTIALS_INTERVAL_MS,
       });
@@ -85,28 +85,29 @@ export class SecretTracker {
   }
 
   /** Reads all Secrets of the target. @throws TargetProblem; ControllerError */
-  async read(target: BackupTarget): Promise<Required<SecretsState>> {
+  async readAllSecrets(target: BackupTarget): Promise<Required<SecretsState>> {
     const credentials = await this.#awaitAndCacheFailure(target, readCredentials(this.#kube, target));
     const attachedSecrets = await this.#awaitAndCacheFailure(target, readAttachedSecrets(this.#kube, target));
-    const { missing } = attachedSecrets;
+    const { missing: missingSecretNames } = attachedSecrets;
     const [credentialsDigest, attachmentsDigest] = [this.#digest(credentials), this.#digest(attachedSecrets)];
     const now = performance.now();
-    this.#tracked.set(target.metadata.uid!, {
+    this.#stateByTargetUid.set(target.metadata.uid!, {
       generation: target.metadata.generation,
       credentialsDueAt: now + CREDENTIALS_INTERVAL_MS,
-      attachmentsDueAt: now + (missing.length > 0 ? MISSING_OPTIONAL_INTERVAL_MS : ATTACHMENTS_INTERVAL_MS),
-      result: { credentialsDigest, attachmentsDigest, missing },
+      attachmentsDueAt:
+        now + (missingSecretNames.length > 0 ? MISSING_OPTIONAL_INTERVAL_MS : ATTACHMENTS_INTERVAL_MS),
+      result: { credentialsDigest, attachmentsDigest, missing: missingSecretNames },
     });
     return {
       tag: credentialsDigest + attachmentsDigest,
-      missing,
+      missing: missingSecretNames,
       content: { credentials, attached: attachedSecrets },
     };
   }
 
   /** Forgets all targets except those with these uids. */
-  retain(uids: ReadonlySet<string>): void {
-    for (const uid of this.#tracked.keys()) if (!uids.has(uid)) this.#tracked.delete(uid);
+  dropTargetsExcept(uids: ReadonlySet<string>): void {
+    for (const uid of this.#stateByTargetUid.keys()) if (!uids.has(uid)) this.#stateByTargetUid.delete(uid);
   }
 
   async #awaitAndCacheFailure<Result>(
@@ -117,7 +118,7 @@ export class SecretTracker {
       return await pendingRead;
     } catch (error) {
       const dueAt = performance.now() + FAILED_INTERVAL_MS;
-      this.#tracked.set(metadata.uid!, {
+      this.#stateByTargetUid.set(metadata.uid!, {
         generation: metadata.generation,
         credentialsDueAt: dueAt,
         attachmentsDueAt: dueAt,

@@ -82,7 +82,7 @@ metadata:
     const labels = { 'etcd-kloset.io/declared-by': 'controller', 'etcd-kloset.io/declared-in': 'this one' };
     for (const name of ['shop.web', 'shop.web.stuck']) {
       const auth = { user: 'root', passwordFile: `declared/${name}.password` };
-      await controller.api.register(
+      await controller.api.putClusterDefinition(
         name,
         { store: 'main', endpoints: ['etcd.shop.svc:2379'], auth, labels },
         undefined,
@@ -100,9 +100,9 @@ metadata:
     await controller.reconcile();
     expect(controller.api.writes.slice(2)).toEqual(['changed shop.web']);
     expect(controller.api.registered.get('shop.web')).toMatchObject({ schedule: { paused: false } });
-    await legacy.round();
+    await legacy.removeMigratedEntries();
     expect(Object.keys(controller.kube.get(copied)!.data!)).toEqual(files);
-    await legacy.round();
+    await legacy.removeMigratedEntries();
     expect(Object.keys(controller.kube.get(copied)!.data!)).toEqual(['shop.web.stuck.password']);
   });
 

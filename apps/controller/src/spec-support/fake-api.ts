@@ -30,12 +30,12 @@ export class FakeApi implements KlosetApi {
   joins: Partial<JobView> | undefined;
   isUnavailable = false;
 
-  clusters(labels: Readonly<Record<string, string>>): Promise<ClusterView[]> {
+  listClustersWithLabels(labels: Readonly<Record<string, string>>): Promise<ClusterView[]> {
     if (this.isUnavailable) return Promise.reject(new Error('The API is unavailable.'));
     return Promise.resolve([...this.registered.values()].filter((view) => hasLabels(view.labels, labels)));
   }
 
-  register(name: string, definition: object, version: number | undefined): Promise<ClusterView> {
+  putClusterDefinition(name: string, definition: object, version: number | undefined): Promise<ClusterView> {
     const before = this.registered.get(name);
     if (before?.version !== version) return Promise.reject(problem(409, 'cluster.exists'));
     const parsed = clusterRequestSchema.safeParse({ name, ...definition });
@@ -53,17 +53,17 @@ export class FakeApi implements KlosetApi {
     return Promise.resolve(view);
   }
 
-  forget(name: string): Promise<void> {
+  unregisterCluster(name: string): Promise<void> {
     this.registered.delete(name);
     this.writes.push(`gone ${name}`);
     return Promise.resolve();
   }
 
-  probe(): Promise<ClusterProbe> {
+  probeCluster(): Promise<ClusterProbe> {
     return Promise.resolve(this.answer);
   }
 
-  acknowledge(cluster: string): Promise<void> {
+  acknowledgeMassDeletions(cluster: string): Promise<void> {
     return this.deletions.delete(cluster)
       ? Promise.resolve()
       : Promise.reject(problem(404, 'problem.not-found'));
@@ -74,7 +74,9 @@ export class FakeApi implements KlosetApi {
     return Promise.resolve({ state: this.hasMaintenanceWorker ? 'done' : 'waiting' });
   }
 
-  backUp(...[cluster, key, , newCluster]: Parameters<KlosetApi['backUp']>): ReturnType<KlosetApi['backUp']> {
+  requestBackup(
+    ...[cluster, key, , newCluster]: Parameters<KlosetApi['requestBackup']>
+  ): ReturnType<KlosetApi['requestBackup']> {
     this.backups.push({ cluster, key, newCluster });
     const id = `job ${this.backups.length}`;
     const job = { id, cluster, state: 'running', ...this.joins } as JobView;
@@ -82,25 +84,25 @@ export class FakeApi implements KlosetApi {
     return Promise.resolve({ job, joined: this.joins !== undefined });
   }
 
-  job(id: string): Promise<JobView> {
+  getJob(id: string): Promise<JobView> {
     const found = this.jobs.get(id);
     return found === undefined
       ? Promise.reject(problem(404, 'job.not-found'))
       : Promise.resolve(found as JobView);
   }
 
-  snapshotLabels(_cluster: string, snapshot: string): Promise<Readonly<Record<string, string>>> {
+  getSnapshotLabels(_cluster: string, snapshot: string): Promise<Readonly<Record<string, string>>> {
     const labels = this.snapshots.get(snapshot);
     return labels === undefined
       ? Promise.reject(problem(404, 'snapshot.not-found'))
       : Promise.resolve(labels);
   }
 
-  drill(): Promise<void> {
+  requestDrill(): Promise<void> {
     return Promise.resolve();
   }
 
-  cluster(name: string): Promise<ClusterView> {
+  getCluster(name: string): Promise<ClusterView> {
     return Promise.resolve(this.registered.get(name)!);
   }
 }

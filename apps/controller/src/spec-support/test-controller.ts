@@ -30,8 +30,8 @@ class TestController {
     this.management = watchManagementCluster(this.kube.client, {
       name: undefined,
       log,
-      onTargets: () => undefined,
-      onRuns: () => undefined,
+      onTargetsChanged: () => undefined,
+      onRunsChanged: () => undefined,
     });
     const rule = {
       namespaces: ['shop', 'bank'],
@@ -79,7 +79,7 @@ class TestController {
   }
 
   /** Runs one reconciliation round, after the watch has delivered the latest version of every resource. */
-  async reconcile(reconciler: { round(): Promise<void> } = this.targets): Promise<void> {
+  async reconcile(reconciler: { reconcileAll(): Promise<void> } = this.targets): Promise<void> {
     const all = (): readonly KubeObject[] => [
       ...this.management.targets.all()!,
       ...this.management.runs.all()!,
@@ -89,7 +89,7 @@ class TestController {
         (path) => this.kube.get(path)?.metadata.resourceVersion === resourceVersion,
       );
     await until(() => all().every(isNew));
-    await reconciler.round();
+    await reconciler.reconcileAll();
   }
 
   findCachedTarget(name: string): BackupTarget | undefined {

@@ -42,13 +42,13 @@ export function formatInheritAdvice(namespaceUid = 'the UID of this namespace'):
  * @throws TargetProblem `NameTaken`; ApiProblem
  */
 export async function requireNameHasNoForeignBackups(
-  api: Pick<KlosetApi, 'snapshotLabels'>,
+  api: Pick<KlosetApi, 'getSnapshotLabels'>,
   cluster: string,
   rule: Rule,
   namespaceUid: string | undefined,
 ): Promise<void> {
   if (Object.keys(rule.labels).length === 0 || mayInheritBackups(rule, namespaceUid)) return;
-  const labels = await api.snapshotLabels(cluster, 'latest').catch((error: unknown) => {
+  const labels = await api.getSnapshotLabels(cluster, 'latest').catch((error: unknown) => {
     if (error instanceof ApiProblem && error.code === 'snapshot.not-found') return {};
     throw error;
   });

@@ -12,10 +12,10 @@ type Snapshot = NonNullable<ClusterView['status']['newest']>;
  * snapshots. So this class requests a backup for each UID. The API's list of problems decides whether the resource is protected.
  */
 export class FirstBackups {
-  readonly #api: Pick<KlosetApi, 'backUp' | 'snapshotLabels'>;
+  readonly #api: Pick<KlosetApi, 'requestBackup' | 'getSnapshotLabels'>;
   readonly #state = new Map<string, { requestedAt?: number; readonly checked: Map<string, boolean> }>();
 
-  constructor(api: Pick<KlosetApi, 'backUp' | 'snapshotLabels'>) {
+  constructor(api: Pick<KlosetApi, 'requestBackup' | 'getSnapshotLabels'>) {
     this.#api = api;
   }
 
@@ -39,7 +39,7 @@ export class FirstBackups {
   /**
    * Requests a backup if the resource has none, because the first scheduled backup may be up to a day later.
    */
-  async request(target: BackupTarget, view: ClusterView): Promise<void> {
+  async requestBackupIfNone(target: BackupTarget, view: ClusterView): Promise<void> {
     const { schedule, status } = view;
     const state = this.#getTargetState(target);
     // A running backup may still use the previous resource's definition.
@@ -49,7 +49,7 @@ export class FirstBackups {
     try {
       // All controller replicas use the same idempotency key. The key changes after a failed backup, which
       // allows a retry.
-      await this.#api.backUp(view.name, `${target.metadata.uid!}-first${status.failed?.job ?? ''}`);
+      await this.#api.requestBackup(view.name, `${target.metadata.uid!}-first${status.failed?.job ?? ''}`);
       state.requestedAt = performance.now();
     } catch (error) {
       if (!(error instanceof ApiProblem) || error.code !== 'idempotency.under-way') throw error;
@@ -57,7 +57,7 @@ export class FirstBackups {
   }
 
   /** Forgets all resources except those with these uids. */
-  retain(uids: ReadonlySet<string>): void {
+  dropTargetsExcept(uids: ReadonlySet<string>): void {
     for (const uid of this.#state.keys()) if (!uids.has(uid)) this.#state.delete(uid);
   }
 
@@ -66,21 +66,21 @@ export class FirstBackups {
     { name }: ClusterView,
     { id, time }: Snapshot,
   ): Promise<boolean> {
-    const { checked } = this.#getTargetState(target);
-    let isOwn = checked.get(id);
-    if (isOwn === undefined) {
-      const uid = (await this.#api.snapshotLabels(name, id))[TARGET_UID];
+    const { checked: ownershipBySnapshotId } = this.#getTargetState(target);
+    let belongsToTarget = ownershipBySnapshotId.get(id);
+    if (belongsToTarget === undefined) {
+      const uid = (await this.#api.getSnapshotLabels(name, id))[TARGET_UID];
       // A snapshot from an earlier release has no UID label. It counts if it was taken after the resource was
       // created.
-      isOwn =
+      belongsToTarget =
         uid === undefined
           ? Date.parse(time) >= Date.parse(target.metadata.creationTimestamp!)
           : uid === target.metadata.uid;
       // The cache can stay small, because only the newest snapshot and the newest verified one are checked.
-      if (checked.size > 2) checked.clear();
-      checked.set(id, isOwn);
+      if (ownershipBySnapshotId.size > 2) ownershipBySnapshotId.clear();
+      ownershipBySnapshotId.set(id, belongsToTarget);
     }
-    return isOwn;
+    return belongsToTarget;
   }
 
   #getTargetState({ metadata }: BackupTarget): {

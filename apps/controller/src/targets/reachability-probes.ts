@@ -32,7 +32,7 @@ export function canBackUp(probe: ClusterProbe | undefined): boolean {
 
 /** Probes clusters in the background. A failed probe is repeated with exponential back-off. */
 export class Probes {
-  readonly #api: Pick<KlosetApi, 'probe'>;
+  readonly #api: Pick<KlosetApi, 'probeCluster'>;
   readonly #budget: NamespaceBudget;
   readonly #onChange: () => void;
   readonly #results = new Map<string, Result>();
@@ -40,30 +40,30 @@ export class Probes {
   readonly #runningRequests = new Map<string, Request>();
 
   /** @param onChange called when the outcome of a probe differs from the previous one */
-  constructor(api: Pick<KlosetApi, 'probe'>, budget: NamespaceBudget, onChange: () => void) {
+  constructor(api: Pick<KlosetApi, 'probeCluster'>, budget: NamespaceBudget, onChange: () => void) {
     this.#api = api;
     this.#budget = budget;
     this.#onChange = onChange;
   }
 
   /** The last result for this version of the definition. */
-  last(cluster: Probed): ClusterProbe | undefined {
+  getLastResult(cluster: Probed): ClusterProbe | undefined {
     return this.#findResultForVersion(cluster)?.probe;
   }
 
   /** Queues a probe if one is due. */
-  refresh({ name, version }: Probed, namespace: string): void {
+  queueProbeIfDue({ name, version }: Probed, namespace: string): void {
     const isDue = (this.#findResultForVersion({ name, version })?.dueAt ?? 0) <= performance.now();
     const isQueued = [this.#waitingRequests, this.#runningRequests].some(
       (each) => each.get(name)?.version === version,
     );
-    if (!isDue || isQueued || !this.#budget.take(namespace)) return;
+    if (!isDue || isQueued || !this.#budget.tryTakeToken(namespace)) return;
     this.#waitingRequests.set(name, { name, version, namespace });
     this.#startWaitingProbes();
   }
 
   /** Forgets all clusters except these. */
-  retain(clusters: ReadonlySet<string>): void {
+  dropClustersExcept(clusters: ReadonlySet<string>): void {
     for (const trackedMap of [this.#results, this.#waitingRequests])
       for (const cluster of trackedMap.keys()) if (!clusters.has(cluster)) trackedMap.delete(cluster);
   }
@@ -89,17 +89,24 @@ export class Probes {
   async #runProbe({ name, version }: Request): Promise<void> {
     let probe: ClusterProbe;
     try {
-      probe = await this.#api.probe(name);
+      probe = await this.#api.probeCluster(name);
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
       probe = { reachable: false, members: [], errors: [], error: { code: 'api.failed', message } };
     }
     this.#runningRequests.delete(name);
     const previousProbe = this.#findResultForVersion({ name, version });
-    const failures = canBackUp(probe) ? 0 : (previousProbe?.failures ?? 0) + 1;
+    const consecutiveFailures = canBackUp(probe) ? 0 : (previousProbe?.failures ?? 0) + 1;
     const nextProbeDelayMs =
-      failures === 0 ? SUCCESS_INTERVAL_MS : Math.min(FIRST_RETRY_MS * 2 ** (failures - 1), LONGEST_RETRY_MS);
-    this.#results.set(name, { version, probe, failures, dueAt: performance.now() + nextProbeDelayMs });
+      consecutiveFailures === 0
+        ? SUCCESS_INTERVAL_MS
+        : Math.min(FIRST_RETRY_MS * 2 ** (consecutiveFailures - 1), LONGEST_RETRY_MS);
+    this.#results.set(name, {
+      version,
+      probe,
+      failures: consecutiveFailures,
+      dueAt: performance.now() + nextProbeDelayMs,
+    });
     if (
       previousProbe === undefined ||
       canBackUp(previousProbe.probe) !== canBackUp(probe) ||

@@ -18,9 +18,9 @@ const REFUSAL_MS = 60_000;
 const RESEND_MS = 10 * 60_000;
 
 interface RegistrarDependencies {
-  readonly api: Pick<KlosetApi, 'register' | 'cluster'>;
+  readonly api: Pick<KlosetApi, 'putClusterDefinition' | 'getCluster'>;
   readonly secrets: SecretTracker;
-  readonly probes: Pick<Probes, 'last'>;
+  readonly probes: Pick<Probes, 'getLastResult'>;
   readonly budget: NamespaceBudget;
 }
 
@@ -44,19 +44,19 @@ export class Registrar {
    * @returns undefined if the namespace has used up its budget, and the target must wait
    * @throws TargetProblem
    */
-  async sync(
+  async ensureClusterRegistered(
     target: BackupTarget,
     declaration: Declaration,
     view: ClusterView | undefined,
   ): Promise<{ view: ClusterView; missing: readonly string[] } | undefined> {
-    const { secrets, budget } = this.#dependencies;
+    const { secrets: secretTracker, budget } = this.#dependencies;
     const { namespace = '', uid = '', generation } = target.metadata;
     const throwAsKubernetesProblem = (error: unknown): never => {
       throw toTargetProblem(error, 'KubernetesFailed');
     };
-    const needsFullSecretRead = secrets.needsFullRead(target);
-    if (needsFullSecretRead && !budget.take(namespace)) return undefined;
-    const secretsState = await secrets.check(target).catch(throwAsKubernetesProblem);
+    const needsFullSecretRead = secretTracker.needsFullRead(target);
+    if (needsFullSecretRead && !budget.tryTakeToken(namespace)) return undefined;
+    const secretsState = await secretTracker.getOrRefreshState(target).catch(throwAsKubernetesProblem);
     const lastAttempt = this.#attempts.get(uid);
     const msSinceLastAttempt = performance.now() - (lastAttempt?.at ?? -Infinity);
     const isRegistrationUpToDate = (clusterView: ClusterView, { tag }: SecretsState): boolean =>
@@ -73,24 +73,24 @@ export class Registrar {
     )
       throw toTargetProblem(lastAttempt.refusal, 'ApiFailed');
 
-    if (!needsFullSecretRead && !budget.take(namespace)) return undefined;
+    if (!needsFullSecretRead && !budget.tryTakeToken(namespace)) return undefined;
     // Send only freshly read Secrets. Older content could overwrite newer content that another replica has
     // registered.
-    const state =
+    const freshSecrets =
       secretsState.content === undefined
-        ? await secrets.read(target).catch(throwAsKubernetesProblem)
+        ? await secretTracker.readAllSecrets(target).catch(throwAsKubernetesProblem)
         : { ...secretsState, content: secretsState.content };
-    const attempt = { generation, tag: state.tag, at: performance.now() };
+    const attempt = { generation, tag: freshSecrets.tag, at: performance.now() };
     this.#attempts.set(uid, attempt);
     try {
       const registerIfChanged = (existingCluster: ClusterView | undefined): Promise<ClusterView> =>
-        existingCluster !== undefined && isRegistrationUpToDate(existingCluster, state)
+        existingCluster !== undefined && isRegistrationUpToDate(existingCluster, freshSecrets)
           ? Promise.resolve(existingCluster)
-          : this.#register(declaration, state, existingCluster);
+          : this.#register(declaration, freshSecrets, existingCluster);
       const registeredCluster = await registerIfChanged(view).catch(async (error: unknown) =>
         registerIfChanged(await this.#fetchManagedClusterOnConflict(declaration.cluster, error)),
       );
-      return { view: registeredCluster, missing: state.missing };
+      return { view: registeredCluster, missing: freshSecrets.missing };
     } catch (error) {
       if (error instanceof ApiProblem && [409, 413, 422].includes(error.status))
         this.#attempts.set(uid, { ...attempt, refusal: error });
@@ -99,9 +99,9 @@ export class Registrar {
   }
 
   /** Forgets all resources except those with these uids. */
-  retain(uids: ReadonlySet<string>): void {
+  dropTargetsExcept(uids: ReadonlySet<string>): void {
     for (const uid of this.#attempts.keys()) if (!uids.has(uid)) this.#attempts.delete(uid);
-    this.#dependencies.secrets.retain(uids);
+    this.#dependencies.secrets.dropTargetsExcept(uids);
   }
 
   /**
@@ -109,7 +109,7 @@ export class Registrar {
    * lost.
    */
   #hasUnreadableCredentials(view: ClusterView): boolean {
-    return this.#dependencies.probes.last(view)?.error?.code === 'credentials.unreadable';
+    return this.#dependencies.probes.getLastResult(view)?.error?.code === 'credentials.unreadable';
   }
 
   #register(
@@ -123,7 +123,7 @@ export class Registrar {
         ? []
         : [{ name: `${cluster}.secrets.yaml`, content: Buffer.from(manifests).toString('base64') }];
     const request = { ...definition, credentials, attachments, credentialsTag: tag };
-    return this.#dependencies.api.register(cluster, request, existingCluster?.version);
+    return this.#dependencies.api.putClusterDefinition(cluster, request, existingCluster?.version);
   }
 
   /**
@@ -133,7 +133,7 @@ export class Registrar {
   async #fetchManagedClusterOnConflict(cluster: string, error: unknown): Promise<ClusterView> {
     if (!(error instanceof ApiProblem) || !['cluster.exists', 'cluster.conflict'].includes(error.code ?? ''))
       throw error;
-    const clusterView = await this.#dependencies.api.cluster(cluster).catch(() => undefined);
+    const clusterView = await this.#dependencies.api.getCluster(cluster).catch(() => undefined);
     if (clusterView === undefined || !hasLabels(clusterView.labels, DECLARED)) throw error;
     return clusterView;
   }

@@ -31,8 +31,8 @@ describe('a BackupTarget', () => {
     management = watchManagementCluster(kube.client, {
       name: undefined,
       log,
-      onTargets: ignore,
-      onRuns: ignore,
+      onTargetsChanged: ignore,
+      onRunsChanged: ignore,
     });
   });
   afterEach(async () => {
@@ -59,7 +59,7 @@ describe('a BackupTarget', () => {
     const config = { rules: [rule], clusterDomain: 'cluster.local' };
     const options = { config, api, log, management, digestKey: 'key', listPausedClusters: () => paused };
     await waitForWatch();
-    await new TargetReconciler({ ...options, wake: () => undefined }).round();
+    await new TargetReconciler({ ...options, wake: () => undefined }).reconcileAll();
   }
 
   it('labels its backups with the UID of its namespace', async () => {
@@ -108,7 +108,7 @@ describe('a BackupTarget', () => {
     kube.put(RUN, { spec: { target: 'etcd', type: 'Backup', deadlineSeconds: 3600 } });
     await Promise.all([waitForWatch(), pollUntil(() => management.runs.all()?.length === 1)]);
     const requested = api.backups.length;
-    await new RunReconciler(api, management, (cluster) => cluster === 'shop.etcd').round();
+    await new RunReconciler(api, management, (cluster) => cluster === 'shop.etcd').reconcileAll();
     expect((kube.get(RUN) as BackupRun).status!.conditions![0]!.message).toBe(
       'A RestoreRun has paused the backups.',
     );

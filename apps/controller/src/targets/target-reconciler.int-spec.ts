@@ -50,7 +50,7 @@ describe('reconciling BackupTargets', () => {
     await controller.declare('web');
     await controller.reconcile();
     controller.kube.isUnavailable = true;
-    await expect(controller.targets.round()).rejects.toThrow('Service unavailable');
+    await expect(controller.targets.reconcileAll()).rejects.toThrow('Service unavailable');
     expect([...controller.api.registered.keys()]).toEqual(['shop.web']);
     await Promise.all([controller.management.stop(), controller.kube.stop()]);
     controller.kube = await FakeKube.start('another one');
@@ -105,7 +105,7 @@ describe('reconciling BackupTargets', () => {
     for (let index = 0; index < 100; index++) add('shop', `etcd-${index}`);
     add('bank', 'ledger');
     await until(() => controller.management.targets.all()!.length === 101);
-    await controller.targets.round();
+    await controller.targets.reconcileAll();
     expect(controller.api.writes.slice(0, 8)).toContain('new bank.ledger');
     expect(controller.api.writes.length).toBeLessThan(100);
   });
@@ -209,9 +209,13 @@ describe('reconciling BackupTargets', () => {
   });
 
   it('does not take over a cluster that was registered without the controller', async () => {
-    await controller.api.register('shop.web', { store: 'main', endpoints: ['other:2379'] }, undefined);
+    await controller.api.putClusterDefinition(
+      'shop.web',
+      { store: 'main', endpoints: ['other:2379'] },
+      undefined,
+    );
     const hidden = controller.api.registered.get('shop.web')!;
-    controller.api.clusters = () => Promise.resolve([]);
+    controller.api.listClustersWithLabels = () => Promise.resolve([]);
     await controller.declare('web');
     await controller.reconcile();
     expect(controller.getReadyReason('web')).toBe('NameTaken');

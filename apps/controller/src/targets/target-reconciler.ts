@@ -103,19 +103,19 @@ export class TargetReconciler {
     return this.#isConnected;
   }
 
-  async round(): Promise<void> {
+  async reconcileAll(): Promise<void> {
     const { management } = this.#options;
-    const managementId = await management.identify().catch((error: unknown) => {
+    const managementId = await management.pingAndGetFirstSeenId().catch((error: unknown) => {
       this.#isConnected = false;
       throw error;
     });
     const targets = management.targets.all();
     this.#isConnected = targets !== undefined;
     if (targets === undefined || this.#listPausedClusters() === undefined) return;
-    const views = await this.#listRegisteredClusters(managementId, targets);
-    const round: Round = { managementId, views, admitted: new Map(), failures: [] };
+    const registeredClusters = await this.#listRegisteredClusters(managementId, targets);
+    const round: Round = { managementId, views: registeredClusters, admitted: new Map(), failures: [] };
     for (const target of targets)
-      if (views.has(this.#getClusterName(target)))
+      if (registeredClusters.has(this.#getClusterName(target)))
         this.#getClustersCountedInQuota(round, target).add(this.#getClusterName(target));
 
     const counts = { ready: 0, 'not-ready': 0 };
@@ -134,10 +134,10 @@ export class TargetReconciler {
 
     const declaredNames = new Set(targets.map((target) => this.#getClusterName(target)));
     const uids = new Set(targets.map(({ metadata }) => metadata.uid!));
-    this.#probes.retain(declaredNames);
-    this.#registrar.retain(uids);
-    this.#firstBackups.retain(uids);
-    this.#budget.prune();
+    this.#probes.dropClustersExcept(declaredNames);
+    this.#registrar.dropTargetsExcept(uids);
+    this.#firstBackups.dropTargetsExcept(uids);
+    this.#budget.dropRefilledBuckets();
     await this.#unregisterDeletedTargets(round, declaredNames);
     if (round.failures.length > 0) throw round.failures[0];
   }
@@ -151,7 +151,10 @@ export class TargetReconciler {
     targets: readonly BackupTarget[],
   ): Promise<Round['views']> {
     try {
-      const views = await this.#options.api.clusters({ ...DECLARED, [DECLARED_IN]: managementId });
+      const views = await this.#options.api.listClustersWithLabels({
+        ...DECLARED,
+        [DECLARED_IN]: managementId,
+      });
       this.#apiReachedAt = performance.now();
       return new Map(views.map((view) => [view.name, view]));
     } catch (error) {
@@ -185,12 +188,12 @@ export class TargetReconciler {
   async #reconcile(target: BackupTarget, round: Round): Promise<TargetStatus | undefined> {
     const { config, management } = this.#options;
     const cluster = this.#getClusterName(target);
-    let view = round.views.get(cluster);
+    let registeredCluster = round.views.get(cluster);
     let missingSecrets: readonly string[] = [];
     let problem: Problem | undefined;
     const isRestoring = this.#listPausedClusters()?.includes(cluster) === true;
     try {
-      const namespaceUid = await this.#findNamespaceUid(target, view);
+      const namespaceUid = await this.#findNamespaceUid(target, registeredCluster);
       const declaration = buildDeclaration(config, {
         management: management.name,
         managementId: round.managementId,
@@ -199,31 +202,45 @@ export class TargetReconciler {
         isRestoring,
       });
       this.#admitWithinNamespaceQuota(round, target);
-      if (view === undefined || (view.labels[TARGET_UID] ?? target.metadata.uid) !== target.metadata.uid) {
+      if (
+        registeredCluster === undefined ||
+        (registeredCluster.labels[TARGET_UID] ?? target.metadata.uid) !== target.metadata.uid
+      ) {
         const rule = requireMatchingRule(config.rules, {
           management: management.name,
           namespace: target.metadata.namespace!,
         });
         await requireNameHasNoForeignBackups(this.#options.api, cluster, rule, namespaceUid);
       }
-      const syncResult = await this.#registrar.sync(target, declaration, view);
+      const syncResult = await this.#registrar.ensureClusterRegistered(
+        target,
+        declaration,
+        registeredCluster,
+      );
       if (syncResult === undefined) return undefined;
-      ({ view, missing: missingSecrets } = syncResult);
+      ({ view: registeredCluster, missing: missingSecrets } = syncResult);
       if (target.spec.suspend !== true && !isRestoring)
-        this.#probes.refresh(view, target.metadata.namespace!);
+        this.#probes.queueProbeIfDue(registeredCluster, target.metadata.namespace!);
     } catch (error) {
       problem = toTargetProblem(error, 'ApiFailed');
     }
-    const probe = view && this.#probes.last(view);
+    const probe = registeredCluster && this.#probes.getLastResult(registeredCluster);
     let firstBackup: TargetStatus['firstBackup'];
     try {
-      firstBackup = await this.#firstBackups.findVerified(target, view);
+      firstBackup = await this.#firstBackups.findVerified(target, registeredCluster);
       if (firstBackup === undefined && problem === undefined && canBackUp(probe))
-        await this.#firstBackups.request(target, view!);
+        await this.#firstBackups.requestBackupIfNone(target, registeredCluster!);
     } catch (error) {
       round.failures.push(error);
     }
-    return buildTargetStatus(target, { cluster, view, probe, problem, missing: missingSecrets, firstBackup });
+    return buildTargetStatus(target, {
+      cluster,
+      view: registeredCluster,
+      probe,
+      problem,
+      missing: missingSecrets,
+      firstBackup,
+    });
   }
 
   /**

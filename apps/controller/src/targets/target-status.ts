@@ -33,15 +33,22 @@ export function buildTargetStatus(target: BackupTarget, findings: Findings, now 
     ...(firstBackup && { firstBackup }),
   };
   if (view === undefined) return { ...sharedFields, conditions };
-  const { newest: newestSnapshot, newestProven, objective, nextRun, drill, followed } = view.status;
+  const {
+    newest: newestSnapshot,
+    newestProven: newestVerified,
+    objective: rpoStatus,
+    nextRun,
+    drill,
+    followed: changeLogStatus,
+  } = view.status;
   return {
     ...sharedFields,
-    objective,
+    objective: rpoStatus,
     ...(newestSnapshot === undefined ? {} : { newest: toSnapshotStatus(newestSnapshot) }),
-    ...(newestProven === undefined ? {} : { newestProven: toSnapshotStatus(newestProven) }),
+    ...(newestVerified === undefined ? {} : { newestProven: toSnapshotStatus(newestVerified) }),
     ...(nextRun === undefined ? {} : { nextRun }),
     // The time of the last stored change is left out, because it would cause a status update every minute.
-    ...(followed === undefined ? {} : { followed: followed.late ? 'Late' : 'UpToDate' }),
+    ...(changeLogStatus === undefined ? {} : { followed: changeLogStatus.late ? 'Late' : 'UpToDate' }),
     ...(drill === undefined
       ? {}
       : {
@@ -101,7 +108,7 @@ function toSnapshotStatus({ id, time, revision, proof }: LastSnapshot): Snapshot
  */
 function buildReadyCondition(
   { metadata, spec, status }: BackupTarget,
-  { view, probe, problem, missing }: Findings,
+  { view, probe, problem, missing: missingSecretNames }: Findings,
 ): NewCondition {
   const type = 'Ready';
   if (problem !== undefined) {
@@ -129,9 +136,9 @@ function buildReadyCondition(
   if (probe.reachable) {
     const warning = diagnosis === undefined ? '' : ` ${formatWithAdvice(diagnosis)}`;
     const missingSecretsNote =
-      missing.length === 0
+      missingSecretNames.length === 0
         ? ''
-        : ` These optional Secrets do not exist and are not backed up: ${missing.join(', ')}.`;
+        : ` These optional Secrets do not exist and are not backed up: ${missingSecretNames.join(', ')}.`;
     const message = `The cluster is registered, and etcd is reachable.${warning}${missingSecretsNote}`;
     return { type, status: 'True', reason: 'Reached', message };
   }
@@ -183,7 +190,7 @@ function buildProtectedCondition({ metadata }: BackupTarget, view: ClusterView |
       message:
         'This BackupTarget is not registered yet. The existing backups belong to an earlier resource of the same name.',
     };
-  const { health, newest: newestSnapshot, newestProven } = view.status;
+  const { health, newest: newestSnapshot, newestProven: newestVerified } = view.status;
   const warnings = health.warnings.map((warning) => ` ${describeProblem(warning)}`).join('');
   const [problem] = health.problems;
   if (problem !== undefined) {
@@ -194,14 +201,16 @@ function buildProtectedCondition({ metadata }: BackupTarget, view: ClusterView |
   }
   const message = health.summary + warnings;
   const awaitsFollower =
-    newestProven !== undefined && view.followSeconds !== undefined && view.status.followed === undefined;
+    newestVerified !== undefined && view.followSeconds !== undefined && view.status.followed === undefined;
   if (health.status === 'unknown') return { type, status: 'Unknown', reason: 'EvidenceMissing', message };
   if (health.status === 'starting')
     return { type, status: 'False', reason: awaitsFollower ? 'Starting' : 'NoProvenBackup', message };
   // The API's summary is not used for a healthy cluster, because it contains the backup's age, which would change the
   // resource in every round.
   const backupDescription =
-    newestProven === undefined ? `${newestSnapshot!.time} was imported` : `${newestProven.time} is verified`;
+    newestVerified === undefined
+      ? `${newestSnapshot!.time} was imported`
+      : `${newestVerified.time} is verified`;
   return {
     type,
     status: 'True',

@@ -11,7 +11,7 @@ import { DECLARED_IN, parseClusterName } from './cluster-declaration.ts';
  * @returns whether the cluster was unregistered
  */
 export async function unregisterIfDeleted(
-  api: Pick<KlosetApi, 'forget'>,
+  api: Pick<KlosetApi, 'unregisterCluster'>,
   management: ManagementCluster,
   { name, version, labels }: ClusterView,
 ): Promise<boolean> {
@@ -20,9 +20,9 @@ export async function unregisterIfDeleted(
   if (await backupTargetExists(management, name)) return false;
   // If a different Kubernetes cluster now answers at this address, a missing BackupTarget does not mean that
   // it was deleted.
-  if ((await management.identifyNow()) !== labels[DECLARED_IN]) return false;
+  if ((await management.fetchCurrentId()) !== labels[DECLARED_IN]) return false;
   try {
-    await api.forget(name, version);
+    await api.unregisterCluster(name, version);
     return true;
   } catch (error) {
     if (error instanceof ApiProblem && error.code === 'cluster.unknown') return false;

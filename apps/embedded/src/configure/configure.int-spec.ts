@@ -62,7 +62,7 @@ describe('the embedded configuration', () => {
   it('uses only the stores and API keys of the configuration file, if it has them', async () => {
     const { config, ownStore, firstKey } = await withFile(FILE);
     expect([ownStore, firstKey]).toEqual([undefined, undefined]);
-    expect(existsSync(state.file('store'))).toBe(false);
+    expect(existsSync(state.resolvePath('store'))).toBe(false);
     expect(Object.keys(config.stores)).toEqual(['vault']);
     expect(Object.keys(config.clusters)).toEqual(['prod']);
     expect(config.api.keys.map(({ name }) => name)).toEqual(['ops']);
@@ -73,7 +73,7 @@ describe('the embedded configuration', () => {
     const { token } = (await run()).firstKey!;
     const named = await withFile(FILE);
     expect(named.config.api.keys.map(({ name }) => name)).toEqual(['ops']);
-    expect(named.formerKey).toEqual({ file: state.file('api-key'), hash: hashApiKey(token!) });
+    expect(named.formerKey).toEqual({ file: state.resolvePath('api-key'), hash: hashApiKey(token!) });
     expect(formatStartupMessage(named, 'http://127.0.0.1:9000')).toContain('is not valid any more');
     const added = FILE.replace(
       'keys: [',

@@ -70,17 +70,17 @@ export async function buildConfiguration(
           },
         }),
   });
-  const keys = generatedAdminKey === undefined ? config.api.keys : [generatedAdminKey.config];
+  const apiKeys = generatedAdminKey === undefined ? config.api.keys : [generatedAdminKey.config];
   const hasNoDefinitionKeys =
     fileConfig.definitions.signingKeyFile === undefined && fileConfig.definitions.publicKeyFile === undefined;
-  const definitions =
+  const definitionKeyConfig =
     defaultStore !== undefined && hasNoDefinitionKeys
       ? { ...fileConfig.definitions, ...(await readOrCreateDefinitionKeys(state, defaultStore)) }
       : fileConfig.definitions;
   const replacedAdminKey =
-    generatedAdminKey === undefined ? await findReplacedAdminKey(state, keys) : undefined;
+    generatedAdminKey === undefined ? await findReplacedAdminKey(state, apiKeys) : undefined;
   return {
-    config: { ...config, definitions, api: { ...config.api, keys } },
+    config: { ...config, definitions: definitionKeyConfig, api: { ...config.api, keys: apiKeys } },
     ownStore: defaultStore,
     firstKey: generatedAdminKey,
     formerKey: replacedAdminKey,
@@ -143,12 +143,12 @@ type StoreInput = NonNullable<ConfigurationInput['stores']>[string];
 
 /** The `--store` options as a configuration entry, or undefined without them. */
 function storeFromOptions(options: Options): StoreInput | undefined {
-  const keys = {
+  const keyFiles = {
     writerKeyFile: options['writer-key-file'],
     identityFile: options['identity-file'],
     passphraseFile: options['passphrase-file'],
   };
-  const hasKey = Object.values(keys).some((file) => file !== undefined);
+  const hasKey = Object.values(keyFiles).some((file) => file !== undefined);
   if (options.store === undefined) {
     if (!hasKey) return undefined;
     throw usageError('A store key was given without --store.');
@@ -159,7 +159,7 @@ function storeFromOptions(options: Options): StoreInput | undefined {
       'Give --writer-key-file or --identity-file; `etcd-kloset init` makes a new store.',
     );
   }
-  return { url: options.store, ...keys };
+  return { url: options.store, ...keyFiles };
 }
 
 type ClusterInput = NonNullable<ConfigurationInput['clusters']>[string];

@@ -33,9 +33,9 @@ export interface OwnStore {
 
 /** Opens the default store. It creates the store, its owner key and a writer key if they are missing. */
 export async function openOrCreateDefaultStore(state: StateFolder): Promise<OwnStore> {
-  const folder = state.file('store');
-  const identityFile = state.file('identity.txt');
-  const writerKeyFile = state.file('writer.key');
+  const folder = state.resolvePath('store');
+  const identityFile = state.resolvePath('identity.txt');
+  const writerKeyFile = state.resolvePath('writer.key');
   const storage = await openStorageWithRetry(folder, { create: true });
   try {
     const isNew = (await storage.stat(STORE_FILE)) === undefined && !(await hasClusters(storage));

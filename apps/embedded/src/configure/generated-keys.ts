@@ -24,8 +24,9 @@ export interface FirstKey {
 const NAME = 'first';
 
 export async function readOrCreateAdminKey(state: StateFolder): Promise<FirstKey> {
-  const { file, found } = await readAdminKeyFile(state);
-  if (found !== '') return { config: buildAdminKeyConfig(hashApiKey(found)), file, token: undefined };
+  const { file, storedToken } = await readAdminKeyFile(state);
+  if (storedToken !== '')
+    return { config: buildAdminKeyConfig(hashApiKey(storedToken)), file, token: undefined };
   const { token, hash } = newApiKey(NAME);
   const handle = await open(file, 'w', 0o600);
   try {
@@ -51,19 +52,19 @@ export async function findReplacedAdminKey(
   state: StateFolder,
   keys: readonly Pick<ApiKeyConfig, 'hash'>[],
 ): Promise<FormerKey | undefined> {
-  const { file, found } = await readAdminKeyFile(state);
-  const hash = hashApiKey(found);
-  return found === '' || keys.some((key) => key.hash === hash) ? undefined : { file, hash };
+  const { file, storedToken } = await readAdminKeyFile(state);
+  const hash = hashApiKey(storedToken);
+  return storedToken === '' || keys.some((key) => key.hash === hash) ? undefined : { file, hash };
 }
 
 async function readAdminKeyFile(
   state: StateFolder,
-): Promise<{ readonly file: string; readonly found: string }> {
-  const file = state.file('api-key');
+): Promise<{ readonly file: string; readonly storedToken: string }> {
+  const file = state.resolvePath('api-key');
   try {
-    return { file, found: (await readFile(file, 'utf8')).trim() };
+    return { file, storedToken: (await readFile(file, 'utf8')).trim() };
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { file, found: '' };
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { file, storedToken: '' };
     throw error;
   }
 }
@@ -81,8 +82,8 @@ export async function readOrCreateDefinitionKeys(
   state: StateFolder,
   ownStore: OwnStore,
 ): Promise<Configuration['definitions']> {
-  const signingKeyFile = state.file('signing.key');
-  const publicKeyFile = state.file('signing.key.pub');
+  const signingKeyFile = state.resolvePath('signing.key');
+  const publicKeyFile = state.resolvePath('signing.key.pub');
   // The public key is written last, so its presence means that the setup is complete.
   if (existsSync(publicKeyFile)) return { signingKeyFile, publicKeyFile };
   if (!existsSync(signingKeyFile))

@@ -73,7 +73,7 @@ export const CLUSTERS: Readonly<Record<string, DemoCluster>> = {
     objective: '6h',
     incidents: [11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1, 0].map((hoursAgo) => ({
       hoursAgo,
-      apply: (kubernetes) => kubernetes.crashLoop('training', 'trainer', 60 + 40 * (12 - hoursAgo)),
+      apply: (kubernetes) => kubernetes.emitCrashLoopEvents('training', 'trainer', 60 + 40 * (12 - hoursAgo)),
     })),
   },
   tools: {

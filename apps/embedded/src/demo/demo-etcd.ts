@@ -138,8 +138,8 @@ export async function writeChangesAndCompact(
 
 async function isHealthy(endpoint: string): Promise<boolean> {
   try {
-    const answer = await fetch(`${endpoint}/health`, { signal: AbortSignal.timeout(5000) });
-    return ((await answer.json()) as { health: unknown }).health === 'true';
+    const response = await fetch(`${endpoint}/health`, { signal: AbortSignal.timeout(5000) });
+    return ((await response.json()) as { health: unknown }).health === 'true';
   } catch {
     return false;
   }

@@ -21,7 +21,7 @@ export interface Demo {
   /** The path of the generated configuration file. Apart from that file, the services start as usual. */
   readonly config: string;
   /** Call this once the API is serving. It returns the welcome text. */
-  begin(address: string, redis: RedisHandle): Promise<string>;
+  seedAndFormatWelcome(address: string, redis: RedisHandle): Promise<string>;
   /** Stops the demo's etcd clusters. */
   stop(): Promise<void>;
 }
@@ -47,26 +47,28 @@ export async function startDemo(state: StateFolder, note: (sentence: string) => 
   if (isNew) demoState = await resetFolderAndChoosePorts(state);
   const { ports } = demoState!;
   const runningEtcds: DemoEtcd[] = [];
-  let sizes: readonly DailySizes[] = [];
+  let dailySizes: readonly DailySizes[] = [];
   const stop = async (): Promise<void> => {
     await Promise.all(runningEtcds.map((etcd) => etcd.stop()));
   };
   try {
-    const startedClusters = Object.entries(CLUSTERS).map(async ([name, { stopped }]) => {
+    const clusterStartPromises = Object.entries(CLUSTERS).map(async ([name, { stopped }]) => {
       const etcd =
-        isNew || stopped !== true ? await startDemoEtcd(state.file(`etcd/${name}`), ports[name]!) : undefined;
+        isNew || stopped !== true
+          ? await startDemoEtcd(state.resolvePath(`etcd/${name}`), ports[name]!)
+          : undefined;
       if (etcd !== undefined) runningEtcds.push(etcd);
       return { etcd, stopped };
     });
-    await Promise.allSettled(startedClusters);
-    const allClusters = await Promise.all(startedClusters);
+    await Promise.allSettled(clusterStartPromises);
+    const allClusters = await Promise.all(clusterStartPromises);
     if (isNew) {
       note(
         `Creating several weeks of backups for ${allClusters.length} clusters in ${state.path}. This takes a minute or two, and only on the first start.`,
       );
       const ownStore = await createStoreKeysAndConfig(state, ports);
-      const { stores } = loadConfiguration(state.file(CONFIG), {});
-      sizes = await simulateBackupHistory(
+      const { stores } = loadConfiguration(state.resolvePath(CONFIG), {});
+      dailySizes = await simulateBackupHistory(
         { stores },
         ownStore,
         (name) => listEndpoints(ports[name]!)[0]!,
@@ -80,10 +82,10 @@ export async function startDemo(state: StateFolder, note: (sentence: string) => 
     throw error;
   }
   const seedAfterStartup = async (address: string, redis: RedisHandle): Promise<string> => {
-    for (const day of sizes) await recordDailySizes(redis, 'main', day);
+    for (const day of dailySizes) await recordDailySizes(redis, 'main', day);
     return startBackupsAndFormatWelcome(state, address, isNew);
   };
-  return { config: state.file(CONFIG), begin: seedAfterStartup, stop };
+  return { config: state.resolvePath(CONFIG), seedAndFormatWelcome: seedAfterStartup, stop };
 }
 
 /**
@@ -101,7 +103,7 @@ async function resetFolderAndChoosePorts(state: StateFolder): Promise<DemoState>
       },
     );
   }
-  for (const name of names) if (name !== STATE_FILE) await rm(state.file(name), { recursive: true });
+  for (const name of names) if (name !== STATE_FILE) await rm(state.resolvePath(name), { recursive: true });
   const ports: Record<string, Ports[]> = {};
   const takenPorts = new Set<number>();
   const reservePort = async (): Promise<number> => {
@@ -121,7 +123,7 @@ async function resetFolderAndChoosePorts(state: StateFolder): Promise<DemoState>
 
 async function readDemoState(state: StateFolder): Promise<DemoState | undefined> {
   try {
-    return JSON.parse(await readFile(state.file(STATE_FILE), 'utf8')) as DemoState;
+    return JSON.parse(await readFile(state.resolvePath(STATE_FILE), 'utf8')) as DemoState;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
@@ -129,7 +131,7 @@ async function readDemoState(state: StateFolder): Promise<DemoState | undefined>
 }
 
 async function writeDemoState(state: StateFolder, demoState: DemoState): Promise<void> {
-  await writeFile(state.file(STATE_FILE), JSON.stringify(demoState));
+  await writeFile(state.resolvePath(STATE_FILE), JSON.stringify(demoState));
 }
 
 /**
@@ -142,17 +144,17 @@ async function createStoreKeysAndConfig(state: StateFolder, ports: DemoState['po
     file && path.relative(state.path, file);
   const writerKeyFile = toRelativePath(ownStore.writerKeyFile);
   const identityFile = toRelativePath(ownStore.identityFile);
-  const definitions = await readOrCreateDefinitionKeys(state, ownStore);
-  const admin = newApiKey('demo');
-  const reader = newApiKey('demo-reader');
-  await writeSecretFile(state.file(ADMIN), `${admin.token}\n`);
-  await writeSecretFile(state.file(READER), `${reader.token}\n`);
-  const keys = { writerKeyFile, identityFile, retention: RETENTION };
+  const definitionKeyFiles = await readOrCreateDefinitionKeys(state, ownStore);
+  const adminKey = newApiKey('demo');
+  const readerKey = newApiKey('demo-reader');
+  await writeSecretFile(state.resolvePath(ADMIN), `${adminKey.token}\n`);
+  await writeSecretFile(state.resolvePath(READER), `${readerKey.token}\n`);
+  const sharedStoreSettings = { writerKeyFile, identityFile, retention: RETENTION };
   const config: ConfigurationInput = {
     stores: {
-      main: { url: 'store', ...keys, replicateTo: ['second-site', 'archive'] },
-      'second-site': { url: 'second-site', ...keys },
-      archive: { url: 'archive', ...keys },
+      main: { url: 'store', ...sharedStoreSettings, replicateTo: ['second-site', 'archive'] },
+      'second-site': { url: 'second-site', ...sharedStoreSettings },
+      archive: { url: 'archive', ...sharedStoreSettings },
     },
     clusters: Object.fromEntries(
       Object.entries(CLUSTERS).map(([name, { labels, objective, paused, deletedNamespace }]) => [
@@ -171,17 +173,17 @@ async function createStoreKeysAndConfig(state: StateFolder, ports: DemoState['po
     workers: { storage: { stores: ['main', 'second-site'] }, drill: { stores: ['main'] } },
     api: {
       keys: [
-        { name: 'demo', role: ['admin', 'reader'], hash: admin.hash, showSecrets: true },
-        { name: 'demo-reader', role: 'reader', hash: reader.hash, showSecrets: true },
+        { name: 'demo', role: ['admin', 'reader'], hash: adminKey.hash, showSecrets: true },
+        { name: 'demo-reader', role: 'reader', hash: readerKey.hash, showSecrets: true },
       ],
     },
     definitions: {
-      signingKeyFile: toRelativePath(definitions.signingKeyFile),
-      publicKeyFile: toRelativePath(definitions.publicKeyFile),
+      signingKeyFile: toRelativePath(definitionKeyFiles.signingKeyFile),
+      publicKeyFile: toRelativePath(definitionKeyFiles.publicKeyFile),
     },
   };
   // JSON is valid YAML.
-  await writeFile(state.file(CONFIG), `${JSON.stringify(config, undefined, 2)}\n`);
+  await writeFile(state.resolvePath(CONFIG), `${JSON.stringify(config, undefined, 2)}\n`);
   return ownStore;
 }
 
@@ -191,14 +193,14 @@ async function startBackupsAndFormatWelcome(
   address: string,
   isNew: boolean,
 ): Promise<string> {
-  const [admin, reader] = await Promise.all(
-    [ADMIN, READER].map(async (name) => (await readFile(state.file(name), 'utf8')).trim()),
+  const [adminKey, readerKey] = await Promise.all(
+    [ADMIN, READER].map(async (name) => (await readFile(state.resolvePath(name), 'utf8')).trim()),
   );
   for (const [name, { paused }] of Object.entries(CLUSTERS)) {
     // Later starts leave backups to the schedule, because many unscheduled backups would suspend retention.
     if (paused === true || !isNew) continue;
     const url = `${address}/v1/clusters/${name}/backups`;
-    await fetch(url, { method: 'POST', headers: { authorization: `Bearer ${admin!}` } });
+    await fetch(url, { method: 'POST', headers: { authorization: `Bearer ${adminKey!}` } });
   }
   return [
     'This is a demo. Its clusters run on this machine, and all its data is in',
@@ -207,11 +209,11 @@ async function startBackupsAndFormatWelcome(
     `Open ${address} and sign in with one of these keys.`,
     'The administrator can do everything:',
     '',
-    `  ${admin!}`,
+    `  ${adminKey!}`,
     '',
     'The reader can browse backups and restore objects, but cannot change anything:',
     '',
-    `  ${reader!}`,
+    `  ${readerKey!}`,
     '\n',
   ].join('\n');
 }

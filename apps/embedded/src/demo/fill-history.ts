@@ -85,14 +85,14 @@ export async function simulateBackupHistory(
           const store = await openStore(backdateStorage(storage, folder, now));
           const connection = { endpoints: [endpoint] };
           const { id } = await backupCluster({ store, ring, cluster: name, labels, connection, now });
-          const base = await readSummary(clusterByName(store, ring, name), id);
-          backups.push(base);
+          const baseSnapshot = await readSummary(clusterByName(store, ring, name), id);
+          backups.push(baseSnapshot);
           if (hasChangeLog) {
             await simulateChangeLog({
               endpoint,
-              base,
+              baseSnapshot,
               kubernetes,
-              until: Math.min(time + HOUR_MS, startedAt - 60_000),
+              endTimeMs: Math.min(time + HOUR_MS, startedAt - 60_000),
               deletion: { namespace: deletedNamespace, at: startedAt - 3 * 60_000 },
               openCluster: async (at) =>
                 clusterByName(
@@ -103,14 +103,14 @@ export async function simulateBackupHistory(
             });
           }
           if (hoursAgo !== Math.max(DRILL_HOURS, lastBackupHoursAgo)) continue;
-          const { probe } = cluster;
+          const { probe: probeCommand } = cluster;
           // Concurrent drills in one folder would warn about each other's files.
           const temporaryFolder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-demo-'));
           await drillSnapshot(clusterByName(store, ring, name), id, {
             tools,
             now,
             temporaryFolder,
-            ...(probe !== undefined && { probe: { command: probe } }),
+            ...(probeCommand !== undefined && { probe: { command: probeCommand } }),
           }).finally(() => rm(temporaryFolder, { recursive: true, force: true }));
         }
         note(`${name}: ${hours.length} backups`);

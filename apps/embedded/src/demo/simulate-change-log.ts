@@ -8,9 +8,9 @@ interface Simulation {
   readonly endpoint: string;
   readonly kubernetes: SimulatedKubernetes;
   /** The snapshot that the change log continues. The cluster must still be at its revision. */
-  readonly base: SnapshotSummary;
+  readonly baseSnapshot: SnapshotSummary;
   /** All times are in milliseconds since 1970. */
-  readonly until: number;
+  readonly endTimeMs: number;
   readonly deletion: { readonly namespace: string; readonly at: number };
   /** Opens the cluster in a store whose clock shows the given time. */
   readonly openCluster: (time: number) => Promise<Cluster>;
@@ -23,15 +23,16 @@ const SEGMENT_MINUTES = 20;
 export async function simulateChangeLog({
   endpoint,
   kubernetes,
-  base,
-  until,
+  baseSnapshot,
+  endTimeMs,
   deletion,
   openCluster,
 }: Simulation): Promise<void> {
-  const times: number[] = [];
-  for (let time = Date.parse(base.time) + MINUTE_MS / 2; time < until; time += MINUTE_MS) times.push(time);
-  if (times.length === 0) return;
-  const batches = times.map((time) => {
+  const batchTimesMs: number[] = [];
+  for (let time = Date.parse(baseSnapshot.time) + MINUTE_MS / 2; time < endTimeMs; time += MINUTE_MS)
+    batchTimesMs.push(time);
+  if (batchTimesMs.length === 0) return;
+  const batches = batchTimesMs.map((time) => {
     kubernetes.advanceTo(new Date(time), 0.15);
     if (time >= deletion.at) kubernetes.deleteNamespace(deletion.namespace);
     return kubernetes.takeChanges();
@@ -39,21 +40,26 @@ export async function simulateChangeLog({
   const revisions = await writeChangesAndCompact(endpoint, batches);
   const client = await connectEtcd({ endpoints: [endpoint] });
   try {
-    const position = { etcdCluster: base.etcd.clusterId!, revision: base.revision };
-    let segment = new PendingSegment(position, Promise.resolve(base.etcd.timeline), findEndCheckpoint(base));
-    const startRevision = BigInt(base.revision + 1);
+    const position = { etcdCluster: baseSnapshot.etcd.clusterId!, revision: baseSnapshot.revision };
+    let segment = new PendingSegment(
+      position,
+      Promise.resolve(baseSnapshot.etcd.timeline),
+      findEndCheckpoint(baseSnapshot),
+    );
+    const startRevision = BigInt(baseSnapshot.revision + 1);
     for await (const watchedRevision of convertWatchEventsToRows(
       client.watch({ from: startRevision }),
       startRevision,
     )) {
       if (watchedRevision.rows.length === 0) continue;
       const revision = Number(watchedRevision.revision);
-      const minute = revisions.findIndex((last) => last >= revision);
-      segment.add(watchedRevision, { atMs: times[minute]!, isLate: false });
+      const minuteIndex = revisions.findIndex((last) => last >= revision);
+      segment.addRevision(watchedRevision, { atMs: batchTimesMs[minuteIndex]!, isLate: false });
       const isLast = revision === revisions.at(-1);
-      if (!isLast && (revision !== revisions[minute] || (minute + 1) % SEGMENT_MINUTES !== 0)) continue;
+      if (!isLast && (revision !== revisions[minuteIndex] || (minuteIndex + 1) % SEGMENT_MINUTES !== 0))
+        continue;
       await putSegment(
-        await openCluster(times[minute]!),
+        await openCluster(batchTimesMs[minuteIndex]!),
         await segment.buildHeader(),
         segment.rows,
         segment.receivedAt,

@@ -92,8 +92,8 @@ export class SimulatedKubernetes {
   }
 
   /** Emits one event for each failed container start. */
-  crashLoop(namespace: string, name: string, times: number): void {
-    for (let time = 0; time < times; time++) {
+  emitCrashLoopEvents(namespace: string, name: string, times: number): void {
+    for (let attempt = 0; attempt < times; attempt++) {
       const pod = `${name}-${this.#generateRandomHex(10)}`;
       this.#emitEvent(
         namespace,
@@ -181,7 +181,8 @@ export class SimulatedKubernetes {
 
   /** Stores a release as Helm does, which keeps the last ten of each chart. */
   #storeHelmRelease(namespace: string, chart: string, version: number, image: string): void {
-    const releaseKey = (at: number): string => `secrets/${namespace}/sh.helm.release.v1.${chart}.v${at}`;
+    const releaseKey = (releaseVersion: number): string =>
+      `secrets/${namespace}/sh.helm.release.v1.${chart}.v${releaseVersion}`;
     const text = `${image}\n`.repeat(20) + this.#generateRandomHex(64).repeat(20);
     const release = Buffer.from(text).toString('base64');
     const metadata = {

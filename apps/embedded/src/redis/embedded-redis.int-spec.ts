@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assertRedisPolicy, connectRedis, type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { describeWith, freePorts, requireRedis } from '@etcd-kloset/testing';
+import { describeWith, reserveFreePorts, requireRedis } from '@etcd-kloset/testing';
 import { identifyProcess } from '../state/process-identity.ts';
 import { openStateFolder, type StateFolder } from '../state/state-folder.ts';
 import { type OwnRedis, startEmbeddedRedis } from './embedded-redis.ts';
@@ -29,7 +29,7 @@ await describeWith(requireRedis(), 'the embedded Redis', (program) => {
     return handle;
   };
   const noted = (): { process: { pid: number } } =>
-    JSON.parse(readFileSync(state.file('redis.json'), 'utf8')) as { process: { pid: number } };
+    JSON.parse(readFileSync(state.resolvePath('redis.json'), 'utf8')) as { process: { pid: number } };
   const gone = async (pid: number): Promise<void> => {
     for (;;) {
       try {
@@ -74,12 +74,12 @@ await describeWith(requireRedis(), 'the embedded Redis', (program) => {
   });
 
   it('shuts down an orphan from an earlier start and takes over its data', async () => {
-    const access = { port: (await freePorts(1))[0]!, password: 'secret' };
-    await mkdir(state.file('redis'));
-    const left = await startRedisProcess(program, state.file('redis'), access);
+    const access = { port: (await reserveFreePorts(1))[0]!, password: 'secret' };
+    await mkdir(state.resolvePath('redis'));
+    const left = await startRedisProcess(program, state.resolvePath('redis'), access);
     await connect({ url: buildRedisUrl(access) }).client.set('key', 'value');
     const note = { ...access, process: identifyProcess(left.pid) };
-    await writeFile(state.file('redis.json'), JSON.stringify(note));
+    await writeFile(state.resolvePath('redis.json'), JSON.stringify(note));
     const next = await start();
     await left.ended;
     expect(notes).toEqual([`stopping the Redis left over from an earlier run, process ${left.pid}`]);
@@ -87,7 +87,7 @@ await describeWith(requireRedis(), 'the embedded Redis', (program) => {
   });
 
   it('ends when its owner is killed', async () => {
-    await state.release();
+    await state.releaseLock();
     const script = path.join(import.meta.dirname, '../spec-support/holds-redis.ts');
     const owner: ChildProcess = spawn(process.execPath, [script, state.path, program], {
       stdio: ['ignore', 'pipe', 'inherit'],

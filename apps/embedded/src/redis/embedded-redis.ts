@@ -46,12 +46,12 @@ export async function startEmbeddedRedis(
   note: (sentence: string) => void,
 ): Promise<OwnRedis> {
   await stopOrphanedRedis(state, note);
-  await mkdir(state.file(DATA), { recursive: true, mode: 0o700 });
+  await mkdir(state.resolvePath(DATA), { recursive: true, mode: 0o700 });
   const access: RedisAccess = { port: await findFreePort(), password: randomBytes(24).toString('base64url') };
   const stopController = new AbortController();
   const isStopping = (): boolean => stopController.signal.aborted;
   const startAndRecordRedis = async (): Promise<RedisProcess> => {
-    const startedProcess = await startRedisProcess(program, state.file(DATA), access);
+    const startedProcess = await startRedisProcess(program, state.resolvePath(DATA), access);
     await writeRedisRecord(state, { ...access, process: identifyProcess(startedProcess.pid) });
     return startedProcess;
   };
@@ -77,7 +77,7 @@ export async function startEmbeddedRedis(
       stopController.abort();
       await currentProcess.stop();
       await restartLoop;
-      await rm(state.file(NOTE), { force: true });
+      await rm(state.resolvePath(NOTE), { force: true });
     },
   };
 }
@@ -115,14 +115,14 @@ async function requestShutdown(access: RedisAccess): Promise<void> {
 function orphanStillRunningError({ pid }: ProcessIdentity, state: StateFolder): EmbeddedError {
   return new EmbeddedError(
     'start.redis-failed',
-    `The redis-server left over from an earlier run, process ${pid}, still uses ${state.file(DATA)} and does not shut down.`,
+    `The redis-server left over from an earlier run, process ${pid}, still uses ${state.resolvePath(DATA)} and does not shut down.`,
     { advice: `Stop it (kill ${pid}) and start again.` },
   );
 }
 
 async function readRedisRecord(state: StateFolder): Promise<RedisRecord | undefined> {
   try {
-    return JSON.parse(await readFile(state.file(NOTE), 'utf8')) as RedisRecord;
+    return JSON.parse(await readFile(state.resolvePath(NOTE), 'utf8')) as RedisRecord;
   } catch {
     // There is no file on the first start or after a clean shutdown.
     return undefined;
@@ -130,9 +130,9 @@ async function readRedisRecord(state: StateFolder): Promise<RedisRecord | undefi
 }
 
 async function writeRedisRecord(state: StateFolder, redisRecord: RedisRecord): Promise<void> {
-  const temporaryFile = state.file(`${NOTE}.new`);
+  const temporaryFile = state.resolvePath(`${NOTE}.new`);
   await writeFile(temporaryFile, JSON.stringify(redisRecord), { mode: 0o600 });
-  await rename(temporaryFile, state.file(NOTE));
+  await rename(temporaryFile, state.resolvePath(NOTE));
 }
 
 /**
@@ -148,13 +148,13 @@ export async function findFreePort(takenPorts: ReadonlySet<number> = new Set()):
 }
 
 export async function isPortFree(port: number): Promise<boolean> {
-  const probe = createServer();
+  const probeServer = createServer();
   return new Promise<boolean>((resolve, reject) => {
-    probe.once('error', (error: NodeJS.ErrnoException) => {
+    probeServer.once('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'EADDRINUSE') resolve(false);
       else reject(error);
     });
-    probe.listen(port, '127.0.0.1', () => probe.close(() => resolve(true)));
+    probeServer.listen(port, '127.0.0.1', () => probeServer.close(() => resolve(true)));
   });
 }
 

@@ -43,10 +43,10 @@ export async function startRedisProcess(
   folder: string,
   access: RedisAccess,
 ): Promise<RedisProcess> {
-  const log = openSync(path.join(folder, LOG), 'a', 0o600);
+  const logFd = openSync(path.join(folder, LOG), 'a', 0o600);
   // Redis runs in its own process group, so that Ctrl-C does not stop it before the workers.
-  const child = spawn(program, ['-'], { cwd: folder, detached: true, stdio: ['pipe', log, log] });
-  closeSync(log);
+  const child = spawn(program, ['-'], { cwd: folder, detached: true, stdio: ['pipe', logFd, logFd] });
+  closeSync(logFd);
   const failedToSpawn = once(child, 'error') as Promise<[Error]>;
   if (child.pid === undefined) throw await startFailedError(folder, (await failedToSpawn)[0]);
   child.on('error', () => undefined);
@@ -116,8 +116,8 @@ export async function isRedisReady(access: RedisAccess): Promise<boolean> {
 }
 
 async function startFailedError(folder: string, cause?: Error): Promise<EmbeddedError> {
-  const log = await readFile(path.join(folder, LOG), 'utf8').catch(() => '');
-  const logTail = log.trim().split('\n').slice(-5).join('\n  ');
+  const logText = await readFile(path.join(folder, LOG), 'utf8').catch(() => '');
+  const logTail = logText.trim().split('\n').slice(-5).join('\n  ');
   return new EmbeddedError('start.redis-failed', `redis-server does not start with its data in ${folder}.`, {
     advice: logTail === '' ? 'Run redis-server by hand to see why.' : `It says:\n  ${logTail}`,
     cause,

@@ -13,7 +13,7 @@ export function identifyProcess(pid: number): ProcessIdentity {
 }
 
 /** Whether this same process is still running. Without start times, only the pid is compared. */
-export function isAlive({ pid, began }: ProcessIdentity): boolean {
+export function isAlive({ pid, began: recordedStartTime }: ProcessIdentity): boolean {
   try {
     process.kill(pid, 0);
   } catch (error) {
@@ -21,7 +21,11 @@ export function isAlive({ pid, began }: ProcessIdentity): boolean {
     if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false;
   }
   const currentStartTime = readStartTime(pid);
-  return began === undefined || currentStartTime === undefined || began === currentStartTime;
+  return (
+    recordedStartTime === undefined ||
+    currentStartTime === undefined ||
+    recordedStartTime === currentStartTime
+  );
 }
 
 function readStartTime(pid: number): string | undefined {

@@ -31,13 +31,13 @@ describe('the state folder', () => {
       code: 'start.in-use',
       message: expect.stringContaining(String(process.pid)) as string,
     });
-    await state.release();
-    await (await openStateFolder(folder)).release();
+    await state.releaseLock();
+    await (await openStateFolder(folder)).releaseLock();
     expect(await readdir(folder)).toEqual([]);
   });
 
   it('is taken over from a dead process, even if its pid was reused', async () => {
-    await (await openStateFolder(folder)).release();
+    await (await openStateFolder(folder)).releaseLock();
     for (const holder of [
       JSON.stringify({ ...identifyProcess(process.pid), began: 'long ago' }),
       JSON.stringify({ pid: 2 ** 22 + 1, began: '1' }),
@@ -45,20 +45,20 @@ describe('the state folder', () => {
       '\0\0\0',
     ]) {
       await writeFile(path.join(folder, 'lock'), holder);
-      await (await openStateFolder(folder)).release();
+      await (await openStateFolder(folder)).releaseLock();
     }
     expect(await readdir(folder)).toEqual([]);
   });
 
   it('is refused if its lock file belongs to another program', async () => {
-    await (await openStateFolder(folder)).release();
+    await (await openStateFolder(folder)).releaseLock();
     await writeFile(path.join(folder, 'lock'), '4711');
     await expect(openStateFolder(folder)).rejects.toMatchObject({ code: 'start.folder' });
     expect(await readdir(folder)).toEqual(['lock']);
   });
 
   it('goes to only one of two processes that find the same stale lock', async () => {
-    await (await openStateFolder(folder)).release();
+    await (await openStateFolder(folder)).releaseLock();
     await writeFile(path.join(folder, 'lock'), JSON.stringify({ pid: 2 ** 22 + 1, began: '1' }));
     const results = await Promise.allSettled(Array.from({ length: 8 }, () => openStateFolder(folder)));
     expect(results.filter(({ status }) => status === 'fulfilled')).toHaveLength(1);

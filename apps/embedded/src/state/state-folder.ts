@@ -10,9 +10,9 @@ import { identifyProcess, isAlive, type ProcessIdentity } from './process-identi
 /** The folder for the state that survives a restart. One process locks it at a time. */
 export interface StateFolder {
   readonly path: string;
-  file(name: string): string;
+  resolvePath(name: string): string;
   /** Releases the lock. */
-  release(): Promise<void>;
+  releaseLock(): Promise<void>;
 }
 
 /**
@@ -22,11 +22,11 @@ export interface StateFolder {
  */
 export async function openStateFolder(folder: string): Promise<StateFolder> {
   const pathInFolder = (name: string): string => path.join(folder, name);
-  const lock = pathInFolder('lock');
+  const lockFile = pathInFolder('lock');
   try {
     await makeFolder(folder);
     await chmod(folder, 0o700);
-    await takeLock(lock, folder);
+    await takeLock(lockFile, folder);
   } catch (cause) {
     if (cause instanceof EmbeddedError) throw cause;
     throw new EmbeddedError('start.folder', `The folder ${folder} cannot be used`, {
@@ -36,9 +36,9 @@ export async function openStateFolder(folder: string): Promise<StateFolder> {
   }
   return {
     path: folder,
-    file: pathInFolder,
-    async release() {
-      await rm(lock, { force: true });
+    resolvePath: pathInFolder,
+    async releaseLock() {
+      await rm(lockFile, { force: true });
       // Hand files that root created back to the folder's owner. After a failure, the next shutdown tries
       // again.
       await chownRootFilesToFolderOwner(folder).catch(() => undefined);
@@ -59,25 +59,25 @@ async function makeFolder(folder: string): Promise<void> {
   }
 }
 
-async function takeLock(lock: string, folder: string): Promise<void> {
-  const ownLockFile = `${lock}.${randomUUID()}`;
+async function takeLock(lockFile: string, folder: string): Promise<void> {
+  const ownLockFile = `${lockFile}.${randomUUID()}`;
   // Write the file completely before linking it, so that no reader sees a partial lock.
   await writeFile(ownLockFile, JSON.stringify(identifyProcess(process.pid)), { mode: 0o600 });
   try {
-    while (!(await tryCreateLockLink(ownLockFile, lock))) {
-      const holder = await readLockHolder(lock);
+    while (!(await tryCreateLockLink(ownLockFile, lockFile))) {
+      const holder = await readLockHolder(lockFile);
       if (holder === 'gone') continue;
       if (isLockHolderAlive(holder)) throw folderInUseError(folder, holder);
-      await removeStaleLock(lock);
+      await removeStaleLock(lockFile);
     }
   } finally {
     await rm(ownLockFile, { force: true });
   }
 }
 
-async function tryCreateLockLink(ownLockFile: string, lock: string): Promise<boolean> {
+async function tryCreateLockLink(ownLockFile: string, lockFile: string): Promise<boolean> {
   try {
-    await link(ownLockFile, lock);
+    await link(ownLockFile, lockFile);
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
@@ -89,22 +89,22 @@ async function tryCreateLockLink(ownLockFile: string, lock: string): Promise<boo
  * Removes a stale lock under a guard file, after checking it again. Without the guard, a process could remove
  * the fresh lock of another one, and a third could then take the folder too.
  */
-async function removeStaleLock(lock: string): Promise<void> {
-  const guard = `${lock}.dropping`;
-  const ownLockFile = `${guard}.${randomUUID()}`;
+async function removeStaleLock(lockFile: string): Promise<void> {
+  const guardFile = `${lockFile}.dropping`;
+  const ownLockFile = `${guardFile}.${randomUUID()}`;
   await writeFile(ownLockFile, JSON.stringify(identifyProcess(process.pid)), { mode: 0o600 });
   try {
-    if (!(await tryCreateLockLink(ownLockFile, guard))) {
+    if (!(await tryCreateLockLink(ownLockFile, guardFile))) {
       await sleep(10);
-      const guardHolder = await readLockHolder(guard);
+      const guardHolder = await readLockHolder(guardFile);
       // The holder of the guard died while holding it.
-      if (guardHolder !== 'gone' && !isLockHolderAlive(guardHolder)) await rm(guard, { force: true });
+      if (guardHolder !== 'gone' && !isLockHolderAlive(guardHolder)) await rm(guardFile, { force: true });
       return;
     }
-    const holder = await readLockHolder(lock);
+    const holder = await readLockHolder(lockFile);
     // If the lock is gone, another process has just removed it and may already be linking its own.
-    if (holder !== 'gone' && !isLockHolderAlive(holder)) await rm(lock, { force: true });
-    await rm(guard, { force: true });
+    if (holder !== 'gone' && !isLockHolderAlive(holder)) await rm(lockFile, { force: true });
+    await rm(guardFile, { force: true });
   } finally {
     await rm(ownLockFile, { force: true });
   }
@@ -119,12 +119,12 @@ function isLockHolderAlive(holder: Holder): holder is ProcessIdentity {
 
 const LOCK_START = '{"pid":';
 
-async function readLockHolder(lock: string): Promise<Holder | 'gone'> {
+async function readLockHolder(lockFile: string): Promise<Holder | 'gone'> {
   try {
-    const text = await readFile(lock, 'utf8');
+    const text = await readFile(lockFile, 'utf8');
     // A power failure can leave zero bytes in place of the text.
     if (!LOCK_START.startsWith(text.replaceAll('\0', '').slice(0, LOCK_START.length)))
-      throw new Error(`${lock} belongs to another program`);
+      throw new Error(`${lockFile} belongs to another program`);
     return JSON.parse(text) as ProcessIdentity;
   } catch (error) {
     if (error instanceof SyntaxError) return 'nobody';

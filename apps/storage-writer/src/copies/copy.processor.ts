@@ -45,7 +45,7 @@ export class CopyProcessor extends QueueProcessor {
     return replicateSnapshot(this.#context, job, signal);
   }
 
-  protected start(): Worker[] {
+  protected startWorkers(): Worker[] {
     const { config, log, redis } = this.boot;
     return listServedReplicationTargets(config).map(({ name: store, kind }) => {
       const queue = copiesQueue({ kind, store });

@@ -18,7 +18,7 @@ export interface ReplicateKeysContext {
  * The snapshot's copy is complete without them, so a failure is only logged, and the next copy tries again.
  */
 export async function replicateKeyFiles(
-  { log, config, warned }: ReplicateKeysContext,
+  { log, config, warned: loggedWarnings }: ReplicateKeysContext,
   { from, to }: Pick<CopyJob, 'from' | 'to'>,
   source: Store,
   target: Store,
@@ -29,8 +29,8 @@ export async function replicateKeyFiles(
   const keySelection = replicatesTo(config, to, from) ? 'epochs' : 'all';
   const warnOnce = (message: string, extraFields: object): void => {
     const key = JSON.stringify([from, to, message, extraFields]);
-    if (warned.has(key)) return;
-    warned.add(key);
+    if (loggedWarnings.has(key)) return;
+    loggedWarnings.add(key);
     log.warn(message, { from, to, ...extraFields });
   };
   try {

@@ -27,7 +27,7 @@ import { replicateKeyFiles, type ReplicateKeysContext } from './replicate-keys.t
 export interface CopyContext extends ReplicateKeysContext {
   readonly log: Pick<Logger, 'info' | 'warn' | 'debug'>;
   readonly metrics: Metrics;
-  readonly queues: Pick<CopyQueues, 'announce'>;
+  readonly queues: Pick<CopyQueues, 'enqueueReplication'>;
   readonly redis: RedisHandle;
   readonly stores: StorePool;
 }
@@ -54,7 +54,7 @@ export async function replicateSnapshot(
   await recordArrival(redis, { store: to, cluster, snapshot });
   await emitOnce(redis, 'copy.completed', eventData, { traceparent: getActiveTraceparent() });
   // Announce the copied snapshot, because the target store may have replication targets of its own.
-  await queues.announce({ store: to, cluster, folder, snapshot });
+  await queues.enqueueReplication({ store: to, cluster, folder, snapshot });
   return result;
 }
 
@@ -103,18 +103,18 @@ function createProgressReporter(
   { log }: Pick<CopyContext, 'log'>,
   job: CopiesJob,
 ): { observe: (now: CopyProgress) => void; end: () => Promise<void> } {
-  let lastReport: Promise<void> = Promise.resolve();
+  let pendingProgressUpdate: Promise<void> = Promise.resolve();
   let reportedAt = -Infinity;
   return {
     observe: (currentProgress) => {
       if (performance.now() - reportedAt < REPORT_INTERVAL_MS) return;
       reportedAt = performance.now();
-      lastReport = lastReport
+      pendingProgressUpdate = pendingProgressUpdate
         .then(() => job.updateProgress({ ...currentProgress }))
         // Progress reports must not fail a copy.
         .catch((error: unknown) => log.debug('Could not publish progress.', { error }));
     },
-    end: () => lastReport,
+    end: () => pendingProgressUpdate,
   };
 }
 

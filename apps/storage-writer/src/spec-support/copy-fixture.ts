@@ -108,7 +108,7 @@ export class CopyFixture {
       metrics: this.#telemetry.metrics,
       redis: this.#redis,
       stores: this.stores,
-      queues: { announce: (arrived) => Promise.resolve(void this.announced.push(arrived)) },
+      queues: { enqueueReplication: (arrived) => Promise.resolve(void this.announced.push(arrived)) },
     };
   }
 

@@ -6,10 +6,10 @@ import { getMemberLabel } from './spool-snapshot-stream.ts';
 export async function describeSourceCluster(
   client: EtcdClient,
   { member, status }: RankedMember,
-  ranked: readonly RankedMember[],
+  rankedMembers: readonly RankedMember[],
 ): Promise<SnapshotSummary['etcd']> {
   // The Raft index is taken from the leader. Any other member may be behind, which would look like a rollback.
-  const leaderStatus = ranked.find(
+  const leaderStatus = rankedMembers.find(
     ({ member: { id }, status: memberStatus }) => memberStatus?.leader === id,
   )?.status;
   return {
@@ -21,7 +21,7 @@ export async function describeSourceCluster(
     version: status?.version,
     storageVersion: status?.storageVersion === '' ? undefined : status?.storageVersion,
     // A restore builds the new cluster from this list, so a proxy must not appear in it.
-    members: ranked
+    members: rankedMembers
       .filter(({ member }) => member.isProxy !== true)
       .map(({ member: { id, name, isLearner, peerUrls } }) => ({
         id,
@@ -29,21 +29,23 @@ export async function describeSourceCluster(
         learner: isLearner,
         peerUrls: [...peerUrls],
       })),
-    alarms: ranked.flatMap(({ member: { id }, alarms }) => alarms.map((alarm) => ({ memberId: id, alarm }))),
-    database: await readDatabaseUsage(client, ranked),
+    alarms: rankedMembers.flatMap(({ member: { id }, alarms }) =>
+      alarms.map((alarm) => ({ memberId: id, alarm })),
+    ),
+    database: await readDatabaseUsage(client, rankedMembers),
   };
 }
 
 /** Members are defragmented one by one, so their sizes differ. The first to reach its quota stops all writes. */
 async function readDatabaseUsage(
   client: EtcdClient,
-  ranked: readonly RankedMember[],
+  rankedMembers: readonly RankedMember[],
 ): Promise<DatabaseUsage | undefined> {
-  const [fullestMember] = ranked.toSorted((a, b) => (b.status?.dbSize ?? 0) - (a.status?.dbSize ?? 0));
+  const [fullestMember] = rankedMembers.toSorted((a, b) => (b.status?.dbSize ?? 0) - (a.status?.dbSize ?? 0));
   if (fullestMember?.status === undefined) return undefined;
   const { dbSize: bytes, dbSizeInUse: bytesInUse } = fullestMember.status;
   try {
-    const quotaBytes = await client.quotaBytes(fullestMember.member);
+    const quotaBytes = await client.readQuotaBytes(fullestMember.member);
     return quotaBytes === undefined ? undefined : { bytes, bytesInUse, quotaBytes };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;

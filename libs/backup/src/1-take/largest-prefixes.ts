@@ -34,26 +34,33 @@ export function estimateLargestPrefixes(
   for (const { count, u32 } of rows.batches())
     for (let row = 0; row < count; row++) totalBytes += u32[row * ROW_U32 + LENGTH]!;
   const bytesPerSample = Math.ceil(totalBytes / SAMPLES);
-  const sizes = new Map<string, number>();
+  const bytesByPrefix = new Map<string, number>();
   const buffer = Buffer.alloc(KEY_BYTES);
   const keyBounds = { keyStart: 0, keyEnd: 0 };
   let position = 0;
   for (const { count, u32, f64 } of rows.batches())
     for (let row = 0; row < count; row++) {
       const length = u32[row * ROW_U32 + LENGTH]!;
-      const samples =
+      const samplesInRow =
         Math.floor((position + length) / bytesPerSample) - Math.floor(position / bytesPerSample);
       position += length;
-      if (samples === 0) continue;
-      const end = readSync(spoolFd, buffer, 0, Math.min(length, KEY_BYTES), f64[row * ROW_F64 + LOCATION]!);
-      const start = u32[row * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
-      const key = findUserKey(buffer, start, end, keyBounds)
+      if (samplesInRow === 0) continue;
+      const bytesRead = readSync(
+        spoolFd,
+        buffer,
+        0,
+        Math.min(length, KEY_BYTES),
+        f64[row * ROW_F64 + LOCATION]!,
+      );
+      const valueOffset =
+        u32[row * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
+      const key = findUserKey(buffer, valueOffset, bytesRead, keyBounds)
         ? buffer.toString('latin1', keyBounds.keyStart, keyBounds.keyEnd)
         : '';
       const prefix = truncateKeyToReportedPrefix(key, kubernetesPrefixes);
-      sizes.set(prefix, (sizes.get(prefix) ?? 0) + samples * bytesPerSample);
+      bytesByPrefix.set(prefix, (bytesByPrefix.get(prefix) ?? 0) + samplesInRow * bytesPerSample);
     }
-  return Array.from(sizes, ([prefix, bytes]) => ({ prefix, bytes }))
+  return Array.from(bytesByPrefix, ([prefix, bytes]) => ({ prefix, bytes }))
     .sort((a, b) => b.bytes - a.bytes)
     .slice(0, LISTED_PREFIXES);
 }
@@ -63,8 +70,8 @@ export function estimateLargestPrefixes(
  * the first path component.
  */
 function truncateKeyToReportedPrefix(key: string, kubernetesPrefixes: readonly string[]): string {
-  const root = kubernetesPrefixes.findLast((prefix) => key.startsWith(prefix));
-  if (root === undefined) return /^\/?[\w.-]{1,63}\//.exec(key)?.[0] ?? OTHER_KEYS;
-  const resource = /^(?:[\w-]+\.[\w.-]{1,253}\/)?[\w-]{1,63}\//.exec(key.slice(root.length))?.[0];
-  return root + (resource ?? '');
+  const kubernetesPrefix = kubernetesPrefixes.findLast((prefix) => key.startsWith(prefix));
+  if (kubernetesPrefix === undefined) return /^\/?[\w.-]{1,63}\//.exec(key)?.[0] ?? OTHER_KEYS;
+  const resource = /^(?:[\w-]+\.[\w.-]{1,253}\/)?[\w-]{1,63}\//.exec(key.slice(kubernetesPrefix.length))?.[0];
+  return kubernetesPrefix + (resource ?? '');
 }

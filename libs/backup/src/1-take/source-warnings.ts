@@ -17,12 +17,12 @@ interface Compared {
 export function warnIfRowCountHalved(
   { warn }: Observer,
   parent: SnapshotSummary | undefined,
-  { encoding, total }: Compared,
+  { encoding, total: rowCount }: Compared,
 ): void {
   if (parent?.encoding !== 'rows' || encoding !== 'rows') return;
-  if (parent.rows.total < 100 || total * 2 > parent.rows.total) return;
+  if (parent.rows.total < 100 || rowCount * 2 > parent.rows.total) return;
   warn?.(
-    `the database holds ${total} rows; the previous snapshot had ${parent.rows.total}. Unless they were deleted on purpose, keep the older snapshots`,
+    `the database holds ${rowCount} rows; the previous snapshot had ${parent.rows.total}. Unless they were deleted on purpose, keep the older snapshots`,
   );
 }
 

@@ -48,22 +48,22 @@ export class SpoolFile {
   /**
    * A second descriptor of the file for synchronous writes. Undefined if the system cannot reopen the file.
    */
-  readonly #toDisk: number | undefined;
+  readonly #syncDescriptor: number | undefined;
   readonly #cache: PageCache;
-  readonly #late: NodeJS.Timeout;
+  readonly #flushTimer: NodeJS.Timeout;
   /** How many bytes at the start of the file were written only to the page cache. */
-  #kept = 0;
-  #isKeeping = true;
+  #cachedBytes = 0;
+  #writesToPageCacheOnly = true;
   #isClosed = false;
   #closing: Promise<void> | undefined;
-  readonly #writing = new Set<Promise<void>>();
-  #turn: Promise<void> = Promise.resolve();
+  readonly #pendingWrites = new Set<Promise<void>>();
+  #diskWriteQueue: Promise<void> = Promise.resolve();
 
   private constructor(descriptor: number, cache: PageCache) {
     this.descriptor = descriptor;
     this.#cache = cache;
-    this.#toDisk = reopenForSyncWrites(descriptor);
-    this.#late = setTimeout(() => void this.#flushCachedBytes(), cache.keepsMs).unref();
+    this.#syncDescriptor = reopenForSyncWrites(descriptor);
+    this.#flushTimer = setTimeout(() => void this.#flushCachedBytes(), cache.keepsMs).unref();
   }
 
   static open(folder: string, cache: PageCache = choosePageCacheLimits(folder)): SpoolFile {
@@ -73,18 +73,19 @@ export class SpoolFile {
   /** Writes the next bytes. The caller must not modify them until the promise resolves. */
   async write(bytes: Uint8Array, position: number): Promise<void> {
     const writePromise = this.#write(bytes, position);
-    this.#writing.add(writePromise);
+    this.#pendingWrites.add(writePromise);
     try {
       await writePromise;
     } finally {
-      this.#writing.delete(writePromise);
+      this.#pendingWrites.delete(writePromise);
     }
   }
 
   async #write(bytes: Uint8Array, position: number): Promise<void> {
-    this.#isKeeping &&= this.#toDisk === undefined || this.#cache.canHold(this.#kept + bytes.length);
-    if (this.#isKeeping) {
-      this.#kept = position + bytes.length;
+    this.#writesToPageCacheOnly &&=
+      this.#syncDescriptor === undefined || this.#cache.canHold(this.#cachedBytes + bytes.length);
+    if (this.#writesToPageCacheOnly) {
+      this.#cachedBytes = position + bytes.length;
       await writeAll(this.descriptor, bytes, position);
       return;
     }
@@ -102,32 +103,35 @@ export class SpoolFile {
 
   async #close(): Promise<void> {
     this.#isClosed = true;
-    clearTimeout(this.#late);
-    await Promise.allSettled([...this.#writing, this.#turn]);
-    if (this.#toDisk !== undefined) await closeFile(this.#toDisk);
+    clearTimeout(this.#flushTimer);
+    await Promise.allSettled([...this.#pendingWrites, this.#diskWriteQueue]);
+    if (this.#syncDescriptor !== undefined) await closeFile(this.#syncDescriptor);
     await closeFile(this.descriptor);
   }
 
   /** Writes one piece to disk. Pieces from all callers are serialised. */
-  #writePieceToDiskThrottled(piece: () => Uint8Array | Promise<Uint8Array>, position: number): Promise<void> {
-    this.#turn = this.#turn.then(async () => {
+  #writePieceToDiskThrottled(
+    getPiece: () => Uint8Array | Promise<Uint8Array>,
+    position: number,
+  ): Promise<void> {
+    this.#diskWriteQueue = this.#diskWriteQueue.then(async () => {
       if (this.#isClosed) return;
       const startedAt = performance.now();
-      await writeAll(this.#toDisk!, await piece(), position);
+      await writeAll(this.#syncDescriptor!, await getPiece(), position);
       await pause(performance.now() - startedAt);
     });
-    return this.#turn;
+    return this.#diskWriteQueue;
   }
 
   /** Writes the cached bytes to disk slowly, shortly before the kernel would flush them at full speed. */
   async #flushCachedBytes(): Promise<void> {
-    if (this.#toDisk === undefined) return;
-    this.#isKeeping = false;
+    if (this.#syncDescriptor === undefined) return;
+    this.#writesToPageCacheOnly = false;
     // Wait for pending writes, or their old content would be read back and written over them.
-    await Promise.allSettled(this.#writing);
+    await Promise.allSettled(this.#pendingWrites);
     const piece = Buffer.allocUnsafe(PIECE_BYTES);
-    for (let offset = 0; offset < this.#kept && !this.#isClosed; offset += PIECE_BYTES) {
-      const length = Math.min(PIECE_BYTES, this.#kept - offset);
+    for (let offset = 0; offset < this.#cachedBytes && !this.#isClosed; offset += PIECE_BYTES) {
+      const length = Math.min(PIECE_BYTES, this.#cachedBytes - offset);
       const rereadPiece = async (): Promise<Uint8Array> => {
         const { bytesRead } = await readFile(this.descriptor, piece, 0, length, offset);
         return piece.subarray(0, bytesRead);
@@ -169,9 +173,10 @@ function choosePageCacheLimits(folder: string): PageCache {
  * after 30 s.
  */
 function readSystemPageCacheLimits(): PageCache {
-  const limit = process.constrainedMemory();
-  const ratio = readProcNumber('/proc/sys/vm/dirty_background_ratio') ?? 10;
-  const maxFileBytes = limit > 0 ? (limit * ratio * DIRTY_PAGE_SHARE) / 100 : Infinity;
+  const memoryLimitBytes = process.constrainedMemory();
+  const dirtyBackgroundPercent = readProcNumber('/proc/sys/vm/dirty_background_ratio') ?? 10;
+  const maxFileBytes =
+    memoryLimitBytes > 0 ? (memoryLimitBytes * dirtyBackgroundPercent * DIRTY_PAGE_SHARE) / 100 : Infinity;
   return {
     canHold: (fileBytes) => fileBytes <= maxFileBytes && hasFewDirtyPages(),
     keepsMs: ((readProcNumber('/proc/sys/vm/dirty_expire_centisecs') ?? 3000) * 10 * 2) / 3,

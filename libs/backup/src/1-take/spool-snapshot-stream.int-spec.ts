@@ -17,7 +17,7 @@ await describeWith(requireEtcd('3.5'), 'a follower that falls behind just before
     cluster = await EtcdCluster.start({ members: 3 });
   });
   beforeEach(async () => {
-    const leads = (await cluster.leader())!;
+    const leads = (await cluster.waitForLeaderIndex())!;
     leader = cluster.members[leads]!;
     follower = cluster.members[(leads + 1) % 3]!;
     streams = [];
@@ -55,7 +55,9 @@ await describeWith(requireEtcd('3.5'), 'a follower that falls behind just before
         await listed.promise;
         await Promise.allSettled(statuses);
         follower.pause();
-        const revision = await (await cluster.client(cluster.members.indexOf(leader))).put('key', 'new');
+        const revision = await (
+          await cluster.createClient(cluster.members.indexOf(leader))
+        ).put('key', 'new');
         whenBehind();
         return revision;
       },
@@ -86,19 +88,19 @@ await describeWith(requireEtcd('3.5'), 'a follower that falls behind just before
   }
 
   it('is skipped, and another member is read', async () => {
-    const { source, intake, atLeast } = await take(() => undefined);
+    const { source, intake, quorumRevision } = await take(() => undefined);
     expect(source.member.name).toBe(leader.name);
     expect(streams).toEqual([leader.name]);
     expect(said.join('\n')).toMatch(
       new RegExp(`${follower.name} is behind: it is at revision \\d+, the cluster`),
     );
-    expect(intake.analysis).toMatchObject({ revision: Number(atLeast) });
+    expect(intake.analysis).toMatchObject({ revision: Number(quorumRevision) });
   });
 
   it('is read if it catches up quickly', async () => {
-    const { source, intake, atLeast } = await take(() => follower.resume());
+    const { source, intake, quorumRevision } = await take(() => follower.resume());
     expect(source.member.name).toBe(follower.name);
     expect(streams).toEqual([follower.name]);
-    expect(intake.analysis).toMatchObject({ revision: Number(atLeast) });
+    expect(intake.analysis).toMatchObject({ revision: Number(quorumRevision) });
   });
 });

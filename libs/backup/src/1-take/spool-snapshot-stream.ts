@@ -29,7 +29,7 @@ export interface TakenStream {
   readonly source: RankedMember;
   readonly ranked: readonly RankedMember[];
   /** The cluster's revision according to a quorum before the stream began, or undefined without a quorum. */
-  readonly atLeast: bigint | undefined;
+  readonly quorumRevision: bigint | undefined;
   /** When the stream was requested. The snapshot is at least this recent. */
   readonly time: Date;
 }
@@ -63,7 +63,7 @@ export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<T
     rankSnapshotSources(client),
   ]);
   warnAboutSkippedMembers(options, rankedMembers);
-  const candidates = rankedMembers.filter(({ excluded }) => excluded === undefined);
+  const candidates = rankedMembers.filter(({ excluded: exclusionReason }) => exclusionReason === undefined);
   const failures: unknown[] = [];
   for (const source of candidates) {
     try {
@@ -74,7 +74,7 @@ export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<T
       const v2WarningPromise = findV2DataWarning(client, source);
       const { intake, threads } = await spoolFromMember(options, source, rankedMembers, minimumRevision);
       warnAboutSourceMember(options, source, await v2WarningPromise);
-      return { intake, threads, source, ranked: rankedMembers, atLeast: minimumRevision, time };
+      return { intake, threads, source, ranked: rankedMembers, quorumRevision: minimumRevision, time };
     } catch (error) {
       if (!isMemberFailure(error)) throw error;
       failures.push(error);
@@ -90,8 +90,9 @@ export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<T
 }
 
 export function warnAboutSkippedMembers({ warn }: Observer, ranked: readonly RankedMember[]): void {
-  for (const { member, excluded } of ranked)
-    if (excluded !== undefined) warn?.(`member ${getMemberLabel(member)} is skipped: ${excluded}`);
+  for (const { member, excluded: exclusionReason } of ranked)
+    if (exclusionReason !== undefined)
+      warn?.(`member ${getMemberLabel(member)} is skipped: ${exclusionReason}`);
 }
 
 /** @param v2DataWarning the result of `findV2DataWarning` */
@@ -127,7 +128,7 @@ async function spoolFromMember(
   quorumRevision: bigint | undefined,
 ): Promise<Pick<TakenStream, 'intake' | 'threads'>> {
   const { client, signal, stallTimeoutMs } = options;
-  const progress = throttleProgress(options);
+  const reportProgress = throttleProgress(options);
   const threads = options.makeThreads();
   let intake: StreamIntake | undefined;
   const startedAt = Date.now();
@@ -150,7 +151,7 @@ async function spoolFromMember(
       member,
       (blob) => {
         bytes += blob.length;
-        progress({ stage: 'stream', bytes, expected: expectedBytes });
+        reportProgress({ stage: 'stream', bytes, expected: expectedBytes });
         return openedIntake.write(blob);
       },
       {

@@ -64,7 +64,7 @@ const writes = (count: number): Write[] =>
 
 describe('a received stream', () => {
   it('reuses the shared memory of finished and aborted streams, and never that of a running one', async () => {
-    const started = jest.spyOn(threads, 'startStream');
+    const started = jest.spyOn(threads, 'startStreamThread');
     const slabsOfLast = (): SharedArrayBuffer => started.mock.lastCall![0].slabs;
     const finished = open();
     const slabs = slabsOfLast();
@@ -216,10 +216,10 @@ describe('an aborted stream', () => {
     await intake.abort();
 
     threads = new WorkerThreads(1);
-    const start = threads.startStream.bind(threads);
+    const start = threads.startStreamThread.bind(threads);
     const ended = Promise.withResolvers<undefined>();
     // Withhold the end message, so that the thread never answers.
-    threads.startStream = (...args) => {
+    threads.startStreamThread = (...args) => {
       const tell = start(...args);
       return (message) => {
         if (message.kind === 'end') ended.resolve(undefined);

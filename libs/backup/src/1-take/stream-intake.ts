@@ -51,38 +51,46 @@ export class StreamIntake {
   static readonly #spareSlabs: SharedArrayBuffer[] = [];
   readonly #slabs = StreamIntake.#spareSlabs.pop() ?? new SharedArrayBuffer(SLABS * SLAB_BYTES);
   readonly #bytes = Buffer.from(this.#slabs as unknown as ArrayBuffer);
-  readonly #free: number[] = Array.from({ length: SLABS }, (_, i) => i);
+  readonly #freeSlabIndexes: number[] = Array.from({ length: SLABS }, (_, i) => i);
   /** For each slab, how many consumers still use it: the spool write and each thread. */
-  readonly #users = new Uint8Array(SLABS);
-  readonly #threads: readonly ((message: ToThread) => void)[];
+  readonly #slabRefCounts = new Uint8Array(SLABS);
+  readonly #threadSenders: readonly ((message: ToThread) => void)[];
   readonly #spool: SpoolFile;
   readonly #folder: string;
   readonly #maxBytes: number;
-  readonly #expected: number;
-  readonly #done: Promise<Partial<ScanResult>[]>;
-  #current: number;
-  #filled = 0;
+  readonly #expectedBytes: number;
+  readonly #scanResultsPromise: Promise<Partial<ScanResult>[]>;
+  #currentSlabIndex: number;
+  #currentSlabBytes = 0;
   #position = 0;
-  #writing = 0;
+  #pendingWriteCount = 0;
   #ownsSlabs = true;
   #failure: Error | undefined;
   #wake: (() => void) | undefined;
 
   private constructor(
-    { threads, idKey, onRevision, maxBytes = Infinity, expected = 0, usesHashThread = true }: IntakeOptions,
+    {
+      threads,
+      idKey,
+      onRevision,
+      maxBytes = Infinity,
+      expected: expectedBytes = 0,
+      usesHashThread = true,
+    }: IntakeOptions,
     folder: string,
     spool: SpoolFile,
   ) {
     this.#folder = folder;
     this.#maxBytes = maxBytes;
-    this.#expected = expected;
+    this.#expectedBytes = expectedBytes;
     this.#spool = spool;
-    const scan = { idKey, spool: spool.descriptor, spillFolder: folder };
-    const hashesInSecondThread = expected >= MIN_BYTES_FOR_HASH_THREAD && threads.most > 1 && usesHashThread;
+    const scanOptions = { idKey, spool: spool.descriptor, spillFolder: folder };
+    const hashesInSecondThread =
+      expectedBytes >= MIN_BYTES_FOR_HASH_THREAD && threads.maxThreads > 1 && usesHashThread;
     const startedThreads = [
       this.#startStreamThread(
         threads,
-        { slabs: this.#slabs, digest: !hashesInSecondThread, scan },
+        { slabs: this.#slabs, digest: !hashesInSecondThread, scan: scanOptions },
         onRevision,
       ),
     ];
@@ -90,11 +98,11 @@ export class StreamIntake {
       startedThreads.push(
         this.#startStreamThread(threads, { slabs: this.#slabs, digest: true, scan: undefined }),
       );
-    this.#threads = startedThreads.map(({ tell }) => tell);
-    this.#done = Promise.all(startedThreads.map(({ found }) => found));
+    this.#threadSenders = startedThreads.map(({ sendMessage }) => sendMessage);
+    this.#scanResultsPromise = Promise.all(startedThreads.map(({ resultPromise }) => resultPromise));
     // `finish` awaits this. An earlier failure is also recorded in `#failure`.
-    this.#done.catch(() => undefined);
-    this.#current = this.#free.pop()!;
+    this.#scanResultsPromise.catch(() => undefined);
+    this.#currentSlabIndex = this.#freeSlabIndexes.pop()!;
     StreamIntake.#running.add(this);
   }
 
@@ -102,20 +110,20 @@ export class StreamIntake {
     threads: WorkerThreads,
     setup: StreamSetup,
     onRevision?: (revision: number) => void,
-  ): { tell: (message: ToThread) => void; found: Promise<Partial<ScanResult>> } {
+  ): { sendMessage: (message: ToThread) => void; resultPromise: Promise<Partial<ScanResult>> } {
     const partialScan = Promise.withResolvers<Partial<ScanResult>>();
     const handleThreadMessage = (message: FromThread): void => {
       if (message.kind === 'free') this.#releaseSlab(message.slab);
       else if (message.kind === 'revision') onRevision?.(message.revision);
       else if (message.kind === 'scanned') partialScan.resolve(message.result);
     };
-    const send = threads.startStream(setup, handleThreadMessage, (error) => {
+    const send = threads.startStreamThread(setup, handleThreadMessage, (error) => {
       // The scan thread can fill the folder too, with row metadata that does not fit in memory.
       const failure = isDiskFull(error) ? spoolError(this.#folder, error) : error;
       this.#fail(failure);
       partialScan.reject(failure);
     });
-    return { tell: send, found: partialScan.promise };
+    return { sendMessage: send, resultPromise: partialScan.promise };
   }
 
   /** @throws SnapshotOperationError `backup.spool-full`, `backup.spool-failed` */
@@ -136,13 +144,13 @@ export class StreamIntake {
 
   /** The space that the spool file will still take, including bytes that are waiting in slabs. */
   #countUnwrittenBytes(): number {
-    return Math.max(0, this.#expected - fstatSync(this.#spool.descriptor).size);
+    return Math.max(0, this.#expectedBytes - fstatSync(this.#spool.descriptor).size);
   }
 
   /** Copies the next bytes. If it returns a promise, the caller must await it before writing more. */
   write(bytes: Uint8Array): Promise<void> | undefined {
     if (this.#failure !== undefined) return rejectAsync(this.#failure);
-    const freeBytes = SLAB_BYTES - this.#filled;
+    const freeBytes = SLAB_BYTES - this.#currentSlabBytes;
     if (bytes.length < freeBytes) {
       this.#appendToSlab(bytes);
       return undefined;
@@ -150,9 +158,9 @@ export class StreamIntake {
     this.#appendToSlab(bytes.subarray(0, freeBytes));
     this.#dispatchSlab();
     const remainingBytes = bytes.subarray(freeBytes);
-    const nextSlab = this.#free.pop();
-    if (nextSlab === undefined) return this.#acquireFreeSlab().then(() => this.write(remainingBytes));
-    this.#current = nextSlab;
+    const nextSlabIndex = this.#freeSlabIndexes.pop();
+    if (nextSlabIndex === undefined) return this.#acquireFreeSlab().then(() => this.write(remainingBytes));
+    this.#currentSlabIndex = nextSlabIndex;
     return remainingBytes.length > 0 ? this.write(remainingBytes) : undefined;
   }
 
@@ -162,12 +170,12 @@ export class StreamIntake {
    * @param hasSha256Trailer whether the last 32 bytes are the SHA-256 that etcd appends
    */
   async finish(hasSha256Trailer: boolean): Promise<Intake> {
-    if (this.#filled > 0) this.#dispatchSlab();
-    while (this.#writing > 0 && this.#failure === undefined) await this.#waitForChange();
+    if (this.#currentSlabBytes > 0) this.#dispatchSlab();
+    while (this.#pendingWriteCount > 0 && this.#failure === undefined) await this.#waitForChange();
     if (this.#failure !== undefined) throw this.#failure;
     StreamIntake.#running.delete(this);
-    for (const send of this.#threads) send({ kind: 'end', trailer: hasSha256Trailer });
-    const scanResult = Object.assign({}, ...(await this.#done)) as ScanResult;
+    for (const send of this.#threadSenders) send({ kind: 'end', trailer: hasSha256Trailer });
+    const scanResult = Object.assign({}, ...(await this.#scanResultsPromise)) as ScanResult;
     this.#returnSlabsToPool();
     return { ...scanResult, spool: this.#spool.descriptor, close: () => this.#spool.close() };
   }
@@ -177,7 +185,7 @@ export class StreamIntake {
     StreamIntake.#running.delete(this);
     this.#fail(new Error('the intake was aborted'));
     await this.#spool.close();
-    while (this.#writing > 0) await this.#waitForChange();
+    while (this.#pendingWriteCount > 0) await this.#waitForChange();
     // A thread may still read the slabs, but its result is discarded.
     this.#returnSlabsToPool();
   }
@@ -187,9 +195,9 @@ export class StreamIntake {
    * by byte.
    */
   #appendToSlab(bytes: Uint8Array): void {
-    const start = this.#current * SLAB_BYTES + this.#filled;
+    const start = this.#currentSlabIndex * SLAB_BYTES + this.#currentSlabBytes;
     if (bytes.length > 0) this.#bytes.fill(bytes, start, start + bytes.length);
-    this.#filled += bytes.length;
+    this.#currentSlabBytes += bytes.length;
   }
 
   #returnSlabsToPool(): void {
@@ -198,11 +206,11 @@ export class StreamIntake {
   }
 
   #dispatchSlab(): void {
-    const slab = this.#current;
-    const length = this.#filled;
+    const slabIndex = this.#currentSlabIndex;
+    const length = this.#currentSlabBytes;
     const position = this.#position;
-    this.#users[slab] = 1 + this.#threads.length;
-    this.#filled = 0;
+    this.#slabRefCounts[slabIndex] = 1 + this.#threadSenders.length;
+    this.#currentSlabBytes = 0;
     this.#position += length;
     if (
       position % LIMIT_CHECK_BYTES === 0 &&
@@ -217,32 +225,35 @@ export class StreamIntake {
           StreamIntake.#running.size > 1,
         ),
       );
-    for (const send of this.#threads) send({ kind: 'slab', slab, length });
-    void this.#writeSlabToSpool(slab, length, position);
+    for (const send of this.#threadSenders) send({ kind: 'slab', slab: slabIndex, length });
+    void this.#writeSlabToSpool(slabIndex, length, position);
   }
 
-  async #writeSlabToSpool(slab: number, length: number, position: number): Promise<void> {
-    this.#writing++;
+  async #writeSlabToSpool(slabIndex: number, length: number, position: number): Promise<void> {
+    this.#pendingWriteCount++;
     try {
-      await this.#spool.write(this.#bytes.subarray(slab * SLAB_BYTES, slab * SLAB_BYTES + length), position);
+      await this.#spool.write(
+        this.#bytes.subarray(slabIndex * SLAB_BYTES, slabIndex * SLAB_BYTES + length),
+        position,
+      );
     } catch (error) {
       this.#fail(spoolError(this.#folder, error));
     }
-    this.#writing--;
-    this.#releaseSlab(slab);
+    this.#pendingWriteCount--;
+    this.#releaseSlab(slabIndex);
   }
 
-  #releaseSlab(slab: number): void {
-    if (--this.#users[slab]! === 0) this.#free.push(slab);
+  #releaseSlab(slabIndex: number): void {
+    if (--this.#slabRefCounts[slabIndex]! === 0) this.#freeSlabIndexes.push(slabIndex);
     this.#wake?.();
   }
 
   async #acquireFreeSlab(): Promise<void> {
-    while (this.#free.length === 0) {
+    while (this.#freeSlabIndexes.length === 0) {
       if (this.#failure !== undefined) throw this.#failure;
       await this.#waitForChange();
     }
-    this.#current = this.#free.pop()!;
+    this.#currentSlabIndex = this.#freeSlabIndexes.pop()!;
   }
 
   #waitForChange(): Promise<void> {
@@ -273,7 +284,7 @@ const HEADROOM = 64 * 1024 * 1024;
 /** @param otherStreamsBytes the bytes that other streams of this process will still write */
 function requireSpace(
   folder: string,
-  expected: number,
+  expectedBytes: number,
   maxBytes: number | undefined,
   otherStreamsBytes: number,
 ): void {
@@ -284,18 +295,18 @@ function requireSpace(
   } catch (cause) {
     throw spoolError(folder, cause);
   }
-  const neededBytes = expected + Math.min(HEADROOM, expected);
+  const neededBytes = expectedBytes + Math.min(HEADROOM, expectedBytes);
   if (maxBytes !== undefined && neededBytes > maxBytes - sumAnonymousTempFileBytes() - otherStreamsBytes) {
-    const reason = `the next database needs ${formatExactBytes(neededBytes)}: it has about ${formatExactBytes(expected)} and may grow`;
+    const reason = `the next database needs ${formatExactBytes(neededBytes)}: it has about ${formatExactBytes(expectedBytes)} and may grow`;
     throw spoolLimitError(folder, maxBytes, reason, neededBytes <= maxBytes);
   }
   if (freeBytes < neededBytes) {
     throw new SnapshotOperationError(
       'backup.spool-full',
-      `the spool folder ${folder} has ${formatExactBytes(freeBytes)} bytes free and needs ${formatExactBytes(neededBytes)}: the database has about ${formatExactBytes(expected)} and may grow`,
+      `the spool folder ${folder} has ${formatExactBytes(freeBytes)} bytes free and needs ${formatExactBytes(neededBytes)}: the database has about ${formatExactBytes(expectedBytes)} and may grow`,
       {
         advice: 'Free some disk space, or choose another folder with --spool-dir.',
-        context: { folder, free: freeBytes, needed: neededBytes, expected },
+        context: { folder, free: freeBytes, needed: neededBytes, expected: expectedBytes },
       },
     );
   }

@@ -78,8 +78,8 @@ export async function compareHashes(
     source: answer.source,
   }));
 
-  const source = hashes.find((each) => each.source);
-  if (source?.equal === false) {
+  const sourceMemberHash = hashes.find((each) => each.source);
+  if (sourceMemberHash?.equal === false) {
     return {
       ...buildUnverifiedVerdict(
         'the decoded rows do not match the hash of the member that they came from',
@@ -109,9 +109,11 @@ export async function compareHashes(
       decodingIsWrong: false,
     };
   }
-  const failures = unansweredVoters.map(({ member: { name, id }, why: each }) => `${name || id}: ${each}`);
+  const failures = unansweredVoters.map(
+    ({ member: { name, id }, why: failureReason }) => `${name || id}: ${failureReason}`,
+  );
   const failureDetails = failures.length === 0 ? '' : ` (${failures.join('; ')})`;
-  if (source === undefined)
+  if (sourceMemberHash === undefined)
     return buildUnverifiedVerdict(
       `the member that was read gave no hash to compare${failureDetails}`,
       hashes,

@@ -15,19 +15,19 @@ await describeWith(requireEtcd('3.5'), 'a member that is asked for its hash', ()
   });
 
   it('answers over a new connection if a proxy has dropped the old one', async () => {
-    const revision = await (await cluster.client()).put('key', 'value');
+    const revision = await (await cluster.createClient()).put('key', 'value');
     const client = await connectEtcd({ endpoints: [`127.0.0.1:${proxy.port}`], onlyEndpoints: true });
     try {
       const ranked = await rankSnapshotSources(client);
       // Simulate a firewall that has forgotten an idle connection and resets it when the next bytes arrive.
-      proxy.resetAfter(1);
+      proxy.resetAfterBytes(1);
       const [asked] = await requestMemberHashes({
         client,
         source: ranked[0]!.member,
         ranked,
         revision: Number(revision),
-        begun: Date.now(),
-        compacted: () => Promise.resolve(0),
+        snapshotStartMs: Date.now(),
+        getCompactRevision: () => Promise.resolve(0),
         scope: 'all',
       });
       expect(asked!.answer).toMatchObject({ revision });
@@ -45,7 +45,7 @@ await describeWith(requireEtcd('3.5'), 'the voters of a cluster', () => {
   afterAll(() => cluster.stop());
 
   it('are asked one at a time, the source member first and the leader last', async () => {
-    const writer = await cluster.client(await cluster.leader());
+    const writer = await cluster.createClient(await cluster.waitForLeaderIndex());
     for (let i = 0; i < 200; i++) await writer.put(`key-${i}`, 'value '.repeat(5000));
     const revision = await writer.put('key', 'value');
     // After a compaction at the snapshot's own revision, each member has to be asked twice.
@@ -72,8 +72,8 @@ await describeWith(requireEtcd('3.5'), 'the voters of a cluster', () => {
         source,
         ranked,
         revision: Number(revision),
-        begun: Date.now(),
-        compacted: () => Promise.resolve(Number(revision)),
+        snapshotStartMs: Date.now(),
+        getCompactRevision: () => Promise.resolve(Number(revision)),
         scope: 'all',
       });
       const round = [source.id, ranked[0]!.member.id, leader.id];

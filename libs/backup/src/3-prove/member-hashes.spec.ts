@@ -46,8 +46,8 @@ class Members {
       source,
       ranked,
       revision: REVISION,
-      begun: Date.now(),
-      compacted: () => Promise.resolve(50),
+      snapshotStartMs: Date.now(),
+      getCompactRevision: () => Promise.resolve(50),
       scope: 'all',
       ...options,
     });
@@ -90,13 +90,13 @@ describe('voters that are asked for their hash', () => {
 
   it('are all asked at once if a compaction is about to remove the revision', async () => {
     const members = new Members(() => after(10_000, hash()));
-    await members.ask({ begun: Date.now() - 5 * MINUTE });
+    await members.ask({ snapshotStartMs: Date.now() - 5 * MINUTE });
     expect(members.log).toEqual(['b after 0 s', 'a after 0 s', 'leader after 0 s']);
   });
 
   it('are asked before the compaction revision of the file is known', async () => {
     const members = new Members(() => after(1000, hash()));
-    await members.ask({ compacted: () => after(5 * MINUTE, 50) });
+    await members.ask({ getCompactRevision: () => after(5 * MINUTE, 50) });
     expect(members.log).toEqual(['b after 0 s', 'a after 1 s', 'leader after 2 s']);
   });
 

@@ -50,12 +50,12 @@ export interface AskOptions {
   /**
    * When the snapshot began, as a Unix time in milliseconds. Its revision was current at or after that time.
    */
-  readonly begun: number;
+  readonly snapshotStartMs: number;
   /**
    * Supplies the compaction revision of the snapshot. An answer with an earlier compaction revision cannot be compared, so
    * that member is asked again once it has caught up.
    */
-  readonly compacted: () => Promise<number>;
+  readonly getCompactRevision: () => Promise<number>;
   readonly scope: ProofScope;
   /** No further member is asked after this aborts. */
   readonly signal?: AbortSignal | undefined;
@@ -70,7 +70,7 @@ export interface AskOptions {
  * again at the end.
  */
 export async function requestMemberHashes(options: AskOptions): Promise<MemberAnswer[]> {
-  const { client, source, compacted, begun, signal } = options;
+  const { client, source, getCompactRevision, snapshotStartMs, signal } = options;
   const voters = listVotersInRequestOrder(options);
   if (voters.length === 0) return [];
   const answers = new Map<Member, MemberHash | EtcdError>();
@@ -78,7 +78,7 @@ export async function requestMemberHashes(options: AskOptions): Promise<MemberAn
     members: readonly Member[],
     requestHash: HashRequest,
   ): Promise<void> => {
-    await runSeriallyUnlessSlow(members, begun + ASKED_WITHIN_MS, async (member) => {
+    await runSeriallyUnlessSlow(members, snapshotStartMs + ASKED_WITHIN_MS, async (member) => {
       if (signal?.aborted === true) return;
       const answer = await requestHash(member);
       if (answer !== undefined) answers.set(member, answer);
@@ -88,7 +88,7 @@ export async function requestMemberHashes(options: AskOptions): Promise<MemberAn
   const requestAtRevision: HashRequest = (member) => requestHashWithRetry(client, member, revision);
   await requestHashesFromMembers(voters, requestAtRevision);
 
-  const snapshotCompactRevision = await compacted();
+  const snapshotCompactRevision = await getCompactRevision();
   const askedAtCurrentRevision = new Set<Member>();
   const requestAgain: HashRequest = async (member) => {
     if (isFutureRevisionError(answers.get(member)) || askedAtCurrentRevision.has(member))
@@ -132,28 +132,28 @@ type HashRequest = (member: Member) => Promise<MemberHash | EtcdError | undefine
  * unknown.
  */
 export class PendingHashes {
-  readonly #compacted = Promise.withResolvers<number>();
-  readonly #end = new AbortController();
+  readonly #compactRevision = Promise.withResolvers<number>();
+  readonly #stopController = new AbortController();
   readonly #answers: Promise<MemberAnswer[]>;
 
-  constructor(options: Omit<AskOptions, 'compacted' | 'signal'>) {
-    const waitForCompactRevision = (): Promise<number> => this.#compacted.promise;
+  constructor(options: Omit<AskOptions, 'getCompactRevision' | 'signal'>) {
+    const waitForCompactRevision = (): Promise<number> => this.#compactRevision.promise;
     this.#answers = requestMemberHashes({
       ...options,
-      compacted: waitForCompactRevision,
-      signal: this.#end.signal,
+      getCompactRevision: waitForCompactRevision,
+      signal: this.#stopController.signal,
     });
     this.#answers.catch(() => undefined);
   }
 
   waitForAnswers(compactRevision: number): Promise<MemberAnswer[]> {
-    this.#compacted.resolve(compactRevision);
+    this.#compactRevision.resolve(compactRevision);
     return this.#answers;
   }
 
   /** Stops asking further members. */
-  end(): void {
-    this.#end.abort();
+  stopRequesting(): void {
+    this.#stopController.abort();
   }
 }
 
@@ -172,9 +172,9 @@ function listVotersInRequestOrder({ scope, ranked, source }: AskOptions): Member
 }
 
 /** Whether the answer is final, so that asking again would not help. */
-function isFinalAnswer(answer: MemberHash | EtcdError | undefined, compacted: number): boolean {
+function isFinalAnswer(answer: MemberHash | EtcdError | undefined, minCompactRevision: number): boolean {
   if (answer instanceof EtcdError) return !isFutureRevisionError(answer) && !isCompactedError(answer);
-  return answer !== undefined && Math.max(0, Number(answer.compactRevision)) >= compacted;
+  return answer !== undefined && Math.max(0, Number(answer.compactRevision)) >= minCompactRevision;
 }
 
 function isFutureRevisionError(answer: MemberHash | EtcdError | undefined): boolean {

@@ -82,7 +82,7 @@ async function backUp(
     warn: (each) => warnings.push(each),
     facts: { ...FACTS, time, etcd: { ...FACTS.etcd, clusterId } },
   });
-  return commitDraft(cluster, draft, (sequence) => sink.storedOf(sequence), { now, loadTable });
+  return commitDraft(cluster, draft, (sequence) => sink.findStoredChunk(sequence), { now, loadTable });
 }
 
 const objectPath = (name: string): string => path.join(test.folder, 'clusters', test.cluster.id, name);

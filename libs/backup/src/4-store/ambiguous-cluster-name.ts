@@ -3,7 +3,7 @@ import {
   findFirstSummary,
   findLastBackup,
   findLastUnambiguousBackup,
-  isSameEtcd,
+  sharesClusterIdOrPeerUrl,
   type RowOverlap,
 } from '@etcd-kloset/change-log';
 import { suggestCommand } from '@etcd-kloset/errors';
@@ -44,9 +44,9 @@ const MIN_SURVIVING_SHARE = 0.01;
 /** The parent of a backup, chosen with knowledge of the etcd cluster id. */
 export interface OwnParent extends ReadParent {
   /** The latest snapshot, if another cluster took it after this cluster's last backup. */
-  readonly rival?: SnapshotSummary | undefined;
+  readonly otherClusterSnapshot?: SnapshotSummary | undefined;
   /** Set if the latest snapshot may belong to another cluster. The parent is then the last snapshot that was not ambiguous. */
-  readonly ambiguous?: SnapshotSummary | undefined;
+  readonly ambiguousSnapshot?: SnapshotSummary | undefined;
 }
 
 /**
@@ -76,13 +76,13 @@ export async function chooseParentFromSameCluster(
     );
     return unambiguousParent.snapshot === undefined
       ? defaultParent
-      : { ...unambiguousParent, ambiguous: latestBackup };
+      : { ...unambiguousParent, ambiguousSnapshot: latestBackup };
   }
   const earlierIds = defaultParent.listing.snapshots.filter((id) => id < latestBackup.id);
-  const ownBackup = await findLastBackup(cluster, earlierIds, clusterId);
-  if (ownBackup === undefined) return defaultParent;
-  const parent = await readFirstReadableParent(cluster, [{ id: ownBackup.id }], defaultParent, warn);
-  return parent.snapshot === undefined ? defaultParent : { ...parent, rival: latestBackup };
+  const sameClusterBackup = await findLastBackup(cluster, earlierIds, clusterId);
+  if (sameClusterBackup === undefined) return defaultParent;
+  const parent = await readFirstReadableParent(cluster, [{ id: sameClusterBackup.id }], defaultParent, warn);
+  return parent.snapshot === undefined ? defaultParent : { ...parent, otherClusterSnapshot: latestBackup };
 }
 
 /** The properties of a new snapshot that are compared with earlier snapshots of the same name. */
@@ -104,9 +104,13 @@ export async function findLastUnambiguousSnapshotId(
   cluster: Cluster,
   newSnapshot: Newcomer,
   previous: SnapshotSummary,
-  { rival, ambiguous, listing }: Pick<OwnParent, 'rival' | 'ambiguous' | 'listing'>,
+  {
+    otherClusterSnapshot,
+    ambiguousSnapshot,
+    listing,
+  }: Pick<OwnParent, 'otherClusterSnapshot' | 'ambiguousSnapshot' | 'listing'>,
 ): Promise<string | undefined> {
-  const { insteadOf } = previous;
+  const { insteadOf: lastUnambiguousId } = previous;
   /** If the rows of a snapshot cannot be read, an earlier snapshot of the same data is compared instead. */
   const descendsFrom = async (id: string, summary?: SnapshotSummary): Promise<boolean | undefined> => {
     for (const candidateId of listing.snapshots
@@ -128,25 +132,31 @@ export async function findLastUnambiguousSnapshotId(
   // An imported file does not prove that the running cluster has recovered from its data loss, so the name stays ambiguous.
   const isNewerImportedFile =
     newSnapshot.etcd.clusterId === undefined && +newSnapshot.time > Date.parse(previous.time);
-  if (isNewerImportedFile && (await findDataLoss(cluster, previous)) !== undefined) return insteadOf;
+  if (isNewerImportedFile && (await findDataLoss(cluster, previous)) !== undefined) return lastUnambiguousId;
   const isDescendant =
     (await descendsFrom(previous.id, previous)) ??
-    (rival && newSnapshot.isRolledBack ? await descendsFrom(rival.id, rival) : undefined) ??
-    (ambiguous === undefined || (await descendsFrom(ambiguous.id, ambiguous)) === false);
-  if (rival !== undefined) {
+    (otherClusterSnapshot && newSnapshot.isRolledBack
+      ? await descendsFrom(otherClusterSnapshot.id, otherClusterSnapshot)
+      : undefined) ??
+    (ambiguousSnapshot === undefined ||
+      (await descendsFrom(ambiguousSnapshot.id, ambiguousSnapshot)) === false);
+  if (otherClusterSnapshot !== undefined) {
     // A single switch back to the earlier cluster may mean that a restore was undone. It is accepted unless the two
     // clusters keep alternating or have no data in common.
-    const isSwitchBack = isDescendant && insteadOf === undefined;
-    if (isSwitchBack && (await areClustersAlternating(cluster, rival, previous))) return rival.id;
-    return ((await descendsFrom(rival.id, rival)) ?? isSwitchBack) ? undefined : rival.id;
+    const isSwitchBack = isDescendant && lastUnambiguousId === undefined;
+    if (isSwitchBack && (await areClustersAlternating(cluster, otherClusterSnapshot, previous)))
+      return otherClusterSnapshot.id;
+    return ((await descendsFrom(otherClusterSnapshot.id, otherClusterSnapshot)) ?? isSwitchBack)
+      ? undefined
+      : otherClusterSnapshot.id;
   }
-  if (insteadOf === undefined) return isDescendant ? undefined : previous.id;
-  const unambiguousSnapshot = await ignoreObjectError(readSummary(cluster, insteadOf));
+  if (lastUnambiguousId === undefined) return isDescendant ? undefined : previous.id;
+  const unambiguousSnapshot = await ignoreObjectError(readSummary(cluster, lastUnambiguousId));
   if (
     isDescendant &&
     (await hasOldClusterNameClaimExpired(
       cluster,
-      insteadOf,
+      lastUnambiguousId,
       unambiguousSnapshot,
       newSnapshot,
       listing.snapshots,
@@ -162,7 +172,7 @@ export async function findLastUnambiguousSnapshotId(
   if (dependsOnFile && (await newSnapshot.compareRows(previous))?.sharedRows === 0) return undefined;
   return overlap !== undefined && isRestoredFrom(newSnapshot, unambiguousSnapshot!, overlap)
     ? undefined
-    : insteadOf;
+    : lastUnambiguousId;
 }
 
 /**
@@ -228,15 +238,15 @@ async function hasOldClusterNameClaimExpired(
   snapshotIds: readonly string[],
 ): Promise<boolean> {
   const expiredBeforeMs = newSnapshot.time.getTime() - CLAIM_EXPIRY_MS;
-  const warnedSnapshot = await findFirstSummary(
+  const weekOldAmbiguousSnapshot = await findFirstSummary(
     cluster,
     snapshotIds.filter((each) => each > id && parseIdTime(each).getTime() <= expiredBeforeMs).reverse(),
     (each) =>
       each.insteadOf === id &&
-      (each.etcd.clusterId === newSnapshot.etcd.clusterId || isSameEtcd(each, newSnapshot)),
+      (each.etcd.clusterId === newSnapshot.etcd.clusterId || sharesClusterIdOrPeerUrl(each, newSnapshot)),
     undefined,
   );
-  if (warnedSnapshot === undefined) return false;
+  if (weekOldAmbiguousSnapshot === undefined) return false;
   const segments = summary === undefined ? [] : await readSegmentsAfterSnapshot(cluster, summary);
   return segments.every((each) => getObservationTimeMs(each) < expiredBeforeMs);
 }
@@ -250,13 +260,13 @@ async function hasOldClusterNameClaimExpired(
 export function findContestingSnapshotId(
   { etcd, time }: Pick<Newcomer, 'etcd' | 'time'>,
   previous: SnapshotSummary | undefined,
-  { ambiguous, snapshot: parent }: Pick<OwnParent, 'ambiguous' | 'snapshot'>,
+  { ambiguousSnapshot, snapshot: parent }: Pick<OwnParent, 'ambiguousSnapshot' | 'snapshot'>,
 ): string | undefined {
   const isContested =
-    ambiguous !== undefined &&
+    ambiguousSnapshot !== undefined &&
     parent !== undefined &&
-    ![{ etcd }, parent.summary].some((each) => isSameEtcd(ambiguous, each));
-  const id = isContested ? ambiguous.id : previous?.contestedBy;
+    ![{ etcd }, parent.summary].some((each) => sharesClusterIdOrPeerUrl(ambiguousSnapshot, each));
+  const id = isContested ? ambiguousSnapshot.id : previous?.contestedBy;
   return id !== undefined && +time - +parseIdTime(id) < CLAIM_EXPIRY_MS ? id : undefined;
 }
 
@@ -281,7 +291,7 @@ function isKnownToBeOtherEtcd(newSnapshot: Newcomer, earlier: SnapshotSummary): 
   return (
     newSnapshot.etcd.clusterId !== undefined &&
     earlier.etcd.clusterId !== undefined &&
-    !isSameEtcd(earlier, newSnapshot)
+    !sharesClusterIdOrPeerUrl(earlier, newSnapshot)
   );
 }
 
@@ -304,7 +314,7 @@ export async function warnAboutAmbiguousName(
   snapshotIds: readonly string[],
 ): Promise<void> {
   const earlierBackup = await findLastUnambiguousBackup(cluster, snapshotIds, unambiguousId);
-  if (earlierBackup !== undefined && isSameEtcd(earlierBackup, { etcd })) {
+  if (earlierBackup !== undefined && sharesClusterIdOrPeerUrl(earlierBackup, { etcd })) {
     const command = suggestCommand('recover', [earlierBackup.id], { cluster: name, time: 'now' });
     warn?.(
       `etcd lost its data: ${name} no longer has the keys of snapshot ${earlierBackup.id}. To recover the last write before the loss, run ` +

@@ -34,7 +34,7 @@ export async function convertBlocksToRows(
   folder: string,
   signal?: AbortSignal,
 ): Promise<{ rows: RowSequence; close: () => void }> {
-  const rowLog = new RowLog({ openSpill: () => openAnonymousTempFile(folder) });
+  const rowLog = new RowLog({ openSpillFile: () => openAnonymousTempFile(folder) });
   try {
     await addBlocks(rowLog, file, idKey, signal);
   } catch (error) {
@@ -58,7 +58,7 @@ async function addBlocks(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const yieldIfDue = createEventLoopYielder(signal);
-  const hash = createRowHasher(idKey);
+  const rowHasher = createRowHasher(idKey);
   const fileHash = createHash('sha256');
   const block = Buffer.allocUnsafe(BLOCK_SIZE);
   for (let blockNumber = 0; blockNumber * BLOCK_SIZE < size; blockNumber++) {
@@ -74,7 +74,7 @@ async function addBlocks(
     batch.u32[u32Offset + LENGTH] = length;
     batch.u32[u32Offset + CRC] = crc32c(block.subarray(0, length));
     batch.u32[u32Offset + FLAGS] = 0;
-    hash(block, 0, length, batch.bytes, (u32Offset + HASH) * 4);
+    rowHasher(block, 0, length, batch.bytes, (u32Offset + HASH) * 4);
   }
   if (fileHash.digest('hex') !== sha256) throw corruptSpoolError();
 }

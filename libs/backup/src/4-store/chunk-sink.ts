@@ -46,7 +46,7 @@ export interface ChunkSink {
 
 interface LocalSink extends ChunkSink {
   /** Returns the result for a chunk, or undefined while it is in progress. */
-  storedOf(sequence: number): StoredChunk | undefined;
+  findStoredChunk(sequence: number): StoredChunk | undefined;
 }
 
 /** How many chunks the threads create at a time. */
@@ -63,7 +63,7 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
   const pendingChunks = new Set<Promise<void>>();
   let chunksBeingMade = 0;
   let runningUploadCount = 0;
-  let sendingBytes = 0;
+  let uploadingBytes = 0;
   let failure: { readonly error: unknown } | undefined;
   /** Resolves when one of the counters above has decreased. */
   let capacityFreed = Promise.withResolvers<undefined>();
@@ -71,7 +71,7 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
   const isFull = (): boolean =>
     chunksBeingMade >= MAX_CONCURRENT_BUILDS ||
     runningUploadCount >= MAX_CONCURRENT_UPLOADS ||
-    sendingBytes >= MAX_UPLOAD_BYTES;
+    uploadingBytes >= MAX_UPLOAD_BYTES;
   const wakeWaitingWriters = (): void => {
     capacityFreed.resolve(undefined);
     capacityFreed = Promise.withResolvers();
@@ -90,7 +90,7 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
     const { digest, bytes } = madeChunk;
     const { length: size } = bytes;
     runningUploadCount += 1;
-    sendingBytes += size;
+    uploadingBytes += size;
     try {
       const outcome = await putObject(store, chunkName(id, digest), bytes);
       // Release the buffer only after a complete upload. If the object already exists, the server may answer
@@ -98,7 +98,7 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
       if (outcome === 'created') releaseBuffer(bytes);
     } finally {
       runningUploadCount -= 1;
-      sendingBytes -= size;
+      uploadingBytes -= size;
       wakeWaitingWriters();
     }
     return { digest, size };
@@ -125,7 +125,7 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
       await Promise.all(pendingChunks);
       if (failure !== undefined) throw failure.error;
     },
-    storedOf: (sequence) => storedChunks[sequence],
+    findStoredChunk: (sequence) => storedChunks[sequence],
   };
 }
 

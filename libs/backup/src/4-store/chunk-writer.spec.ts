@@ -62,7 +62,7 @@ class ManualSink implements ChunkSink {
 }
 
 function rowsFrom(first: number, count: number): RowBatch {
-  const log = new RowLog({ openSpill: () => NaN });
+  const log = new RowLog({ openSpillFile: () => NaN });
   for (let n = 0; n < count; n++) {
     const { batch, index } = log.append();
     batch.f64[index * ROW_F64 + MAIN] = first + n;
@@ -99,7 +99,7 @@ function writing(signal?: AbortSignal): Writing {
   const writer = new ChunkWriter({
     cluster: test.cluster,
     sink,
-    jobOf: sampleJob,
+    buildChunkJob: sampleJob,
     signal,
     onChunk: (progress) => reported.push(progress),
   });
@@ -257,7 +257,7 @@ describe('an aborted backup', () => {
 
 /** Builds rows 0 to `count - 1` whose columns all derive from the row number. */
 function sampleBatch(count: number, lengthOf: (n: number) => number): RowBatch {
-  const log = new RowLog({ openSpill: () => NaN });
+  const log = new RowLog({ openSpillFile: () => NaN });
   for (let n = 0; n < count; n++) {
     const { batch, index } = log.append();
     const u = index * ROW_U32;

@@ -6,7 +6,7 @@ import {
   clusterByName,
   newTimestampedId,
   createOwnerRing,
-  putMarker,
+  putMarkerUnlessValidExists,
   putDamageNote,
   encryptRecord,
   type SnapshotMap,
@@ -160,7 +160,13 @@ describe('the parent of a backup', () => {
       firstMain,
       firstSub,
     };
-    await putMarker(test.cluster, 'replaced', first!.digest, { kind: 'chunk', ...says }, at(2));
+    await putMarkerUnlessValidExists(
+      test.cluster,
+      'replaced',
+      first!.digest,
+      { kind: 'chunk', ...says },
+      at(2),
+    );
     expect((await find()).parent.chunks).toEqual(map.rowChunks);
     await rm(path.join(test.folder, chunkName(test.cluster.id, first!.digest)));
     expect((await find()).parent.chunks.map((chunk) => chunk.digest)).toEqual([digest, digest]);

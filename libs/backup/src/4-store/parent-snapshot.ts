@@ -44,24 +44,24 @@ export interface ReadParent {
   readonly listing: ClusterListing;
   readonly snapshot?: SnapshotContent | undefined;
   /** False if the snapshot is from another key epoch, in which case nothing of it is reused. */
-  readonly isOfOurEpoch: boolean;
+  readonly hasCurrentKeyEpoch: boolean;
   readonly intactChunks: ReadonlyMap<string, number>;
   readonly intactTables: ReadonlyMap<string, number>;
   /** The digests of objects that a check found corrupt. */
-  readonly damaged: ReadonlySet<string>;
+  readonly corruptDigests: ReadonlySet<string>;
 }
 
 /**
  * Finds the newest readable snapshot of the cluster and its reusable objects: see {@link selectReusableParentChunks}. It does
  * not depend on the new stream, so it can run in parallel with it.
  *
- * @param madeAt the time of an imported file; the snapshot just before that time shares the most rows with it
+ * @param importedFileTime the time of an imported file; the snapshot just before that time shares the most rows with it
  * @throws KlosetStoreError `key.ended` if the keys were rotated
  */
 export async function readParent(
   cluster: Cluster,
   warn: (warning: string) => void,
-  madeAt?: Date,
+  importedFileTime?: Date,
 ): Promise<ReadParent> {
   const startTime = new Date();
   const listing = await listClusterObjects(cluster);
@@ -75,8 +75,8 @@ export async function readParent(
   const damagedDigests = await readDamagedDigests(cluster, listing.notes, (note, error) => {
     warn(`note ${note} cannot be read: ${(error as Error).message}`);
   });
-  const candidates = await listParentCandidatesInOrder(cluster, listing, madeAt);
-  return readFirstReadableParent(cluster, candidates, { listing, damaged: damagedDigests }, warn);
+  const candidates = await listParentCandidatesInOrder(cluster, listing, importedFileTime);
+  return readFirstReadableParent(cluster, candidates, { listing, corruptDigests: damagedDigests }, warn);
 }
 
 /**
@@ -99,10 +99,10 @@ export async function renewKeyFileCopies(
 export async function readFirstReadableParent(
   cluster: Cluster,
   candidates: readonly Pick<LatestOfCluster, 'id' | 'content'>[],
-  { listing, damaged }: Pick<ReadParent, 'listing' | 'damaged'>,
+  { listing, corruptDigests }: Pick<ReadParent, 'listing' | 'corruptDigests'>,
   warn: (warning: string) => void,
 ): Promise<ReadParent> {
-  const emptyParent = { listing, damaged, intactChunks: new Map(), intactTables: new Map() };
+  const emptyParent = { listing, corruptDigests, intactChunks: new Map(), intactTables: new Map() };
   for (const { id, content } of candidates) {
     try {
       const snapshot = await applyReplacements(
@@ -114,14 +114,14 @@ export async function readFirstReadableParent(
       if (classifyRetiredKeyWrite(cluster.ring, epoch, id, listing.arrivals.get(id)) === 'after') continue;
       if (epoch !== cluster.ring.epoch) {
         warn(`the keys were rotated since snapshot ${id}: everything is stored again under the new ones`);
-        return { ...emptyParent, snapshot, isOfOurEpoch: false };
+        return { ...emptyParent, snapshot, hasCurrentKeyEpoch: false };
       }
       const findIntact = (kind: NeededObject['kind']) =>
-        findIntactObjects(snapshot.record.needs, kind, listing, damaged);
+        findIntactObjects(snapshot.record.needs, kind, listing, corruptDigests);
       return {
         ...emptyParent,
         snapshot,
-        isOfOurEpoch: true,
+        hasCurrentKeyEpoch: true,
         intactChunks: findIntact('chunk'),
         intactTables: findIntact('table'),
       };
@@ -130,7 +130,7 @@ export async function readFirstReadableParent(
       warn(`snapshot ${id} cannot be used as the parent: ${error.message}`);
     }
   }
-  return { ...emptyParent, isOfOurEpoch: true };
+  return { ...emptyParent, hasCurrentKeyEpoch: true };
 }
 
 /**
@@ -162,10 +162,10 @@ async function listParentCandidatesInOrder(
     const otherIds = eligibleIds.filter((id) => id !== latestSnapshot?.id).reverse();
     return latestSnapshot === undefined ? [] : [latestSnapshot, ...otherIds.map((id) => ({ id }))];
   }
-  const isBefore = (id: string): boolean => parseIdTime(id) <= time;
+  const isAtOrBeforeTime = (id: string): boolean => parseIdTime(id) <= time;
   const idsByCloseness = [
-    ...eligibleIds.filter(isBefore).reverse(),
-    ...eligibleIds.filter((id) => !isBefore(id)),
+    ...eligibleIds.filter(isAtOrBeforeTime).reverse(),
+    ...eligibleIds.filter((id) => !isAtOrBeforeTime(id)),
   ];
   return idsByCloseness.map((id) => ({ id }));
 }
@@ -176,12 +176,12 @@ async function listParentCandidatesInOrder(
  * to only one epoch.
  */
 export function selectReusableParentChunks(
-  { listing, snapshot, isOfOurEpoch, intactChunks, intactTables }: ReadParent,
+  { listing, snapshot, hasCurrentKeyEpoch, intactChunks, intactTables }: ReadParent,
   encoding: SnapshotSummary['encoding'],
   warn: (warning: string) => void,
 ): Parent {
   const { summary, map } = snapshot ?? {};
-  const sameEncodingChunks = isOfOurEpoch && summary?.encoding === encoding ? map!.rowChunks : [];
+  const sameEncodingChunks = hasCurrentKeyEpoch && summary?.encoding === encoding ? map!.rowChunks : [];
   const chunks = sameEncodingChunks.filter(
     ({ digest, table }) => intactChunks.has(digest) && intactTables.has(table),
   );
@@ -226,10 +226,10 @@ export function findChunksUnderMinStorageDuration(
   { classes }: Pick<ClusterListing, 'classes'>,
   now = new Date(),
 ): ReadonlySet<string> {
-  const youngDigests = new Set<string>();
+  const digestsUnderMinDuration = new Set<string>();
   for (const [digest, { storageClass, modified }] of classes) {
     if (now.getTime() - modified.getTime() < getMinimumStorageDays(storageClass) * DAY_MS)
-      youngDigests.add(digest);
+      digestsUnderMinDuration.add(digest);
   }
-  return youngDigests;
+  return digestsUnderMinDuration;
 }

@@ -20,7 +20,7 @@ export function isRebuiltBucket({ name }: Pick<PlainBucket, 'name'>): boolean {
 
 /** @param buckets all buckets except `key` */
 export function buildIncrementalBasis(buckets: readonly PlainBucket[]): Basis {
-  const meta = buckets.find(({ name }) => toLatin1(name) === META)?.rows ?? [];
+  const metaRows = buckets.find(({ name }) => toLatin1(name) === META)?.rows ?? [];
   return {
     crcs: Object.fromEntries(
       buckets
@@ -30,7 +30,7 @@ export function buildIncrementalBasis(buckets: readonly PlainBucket[]): Basis {
           rows.reduce((crc, { key, value }) => crc32c(value, crc32c(key, crc)), 0),
         ]),
     ),
-    meta: meta.map(({ key, value }) => [toHex(key), toHex(value)]),
+    meta: metaRows.map(({ key, value }) => [toHex(key), toHex(value)]),
   };
 }
 
@@ -83,7 +83,7 @@ interface KeyRows {
 export function summarizeBuckets(
   parent: { readonly basis: Basis; readonly buckets: SnapshotSummary['buckets'] },
   rebuiltBuckets: readonly PlainBucket[],
-  key: KeyRows,
+  keyBucketTotals: KeyRows,
 ): Pick<SnapshotSummary, 'buckets' | 'statusHash'> {
   const statusHash = new StatusHash();
   const buckets = parent.buckets.map((parentBucket) => {
@@ -96,8 +96,8 @@ export function summarizeBuckets(
       return { name, rows: rows.length, bytes, sequence };
     }
     const isKeyBucket = name === 'key';
-    const { rows: count, bytes } = isKeyBucket ? key : parentBucket;
-    statusHash.addRowByCrc(isKeyBucket ? key.crc : parent.basis.crcs[name]!, bytes);
+    const { rows: count, bytes } = isKeyBucket ? keyBucketTotals : parentBucket;
+    statusHash.addRowByCrc(isKeyBucket ? keyBucketTotals.crc : parent.basis.crcs[name]!, bytes);
     return { name, rows: count, bytes, sequence };
   });
   return { buckets, statusHash: statusHash.value() };

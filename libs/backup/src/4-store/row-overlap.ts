@@ -36,37 +36,44 @@ export function createRowComparison(
   cluster: Cluster,
   rows: RowSequence | undefined,
   parent: Parent,
-  { knownRows, sawAll }: Pick<StoredRowsResult, 'knownRows' | 'sawAll'>,
+  { knownRows, comparedAllParentChunks }: Pick<StoredRowsResult, 'knownRows' | 'comparedAllParentChunks'>,
   signal: AbortSignal | undefined,
 ): CompareRows {
-  const results = new Map<string, Promise<RowOverlap | undefined>>();
+  const overlapBySnapshotId = new Map<string, Promise<RowOverlap | undefined>>();
   const compareRows: CompareRows = async (snapshot) => {
     if (rows === undefined || snapshot.encoding !== 'rows') return undefined;
-    const { count: olderRows, placeholders, last } = countRowsUpTo(rows, snapshot.revision);
-    const sizes = {
+    const {
+      count: olderRows,
+      placeholders: bumpRowCount,
+      last: lastOlderRevision,
+    } = countRowsUpTo(rows, snapshot.revision);
+    const baseOverlapFields = {
       storedRows: hasNoUserData(snapshot) ? 0 : snapshot.rows.total,
       storedRevision: snapshot.revision,
       olderRows,
     };
     // Skip the comparison if deduplication has already found all of the older rows in the parent, which is nearly
     // always the case.
-    if (olderRows === 0 || (snapshot.id === parent.summary?.id && sawAll && knownRows === olderRows))
+    if (
+      olderRows === 0 ||
+      (snapshot.id === parent.summary?.id && comparedAllParentChunks && knownRows === olderRows)
+    )
       return {
-        ...sizes,
-        olderRows: olderRows - placeholders,
-        sharedRows: olderRows - placeholders,
-        sharedRevision: last,
+        ...baseOverlapFields,
+        olderRows: olderRows - bumpRowCount,
+        sharedRows: olderRows - bumpRowCount,
+        sharedRevision: lastOlderRevision,
         hasDiverged: false,
       };
-    const sharedRows = await ignoreObjectError(
+    const measuredOverlap = await ignoreObjectError(
       measureOverlapWithSnapshot(cluster, snapshot, rows, parent, signal),
       signal,
     );
-    return sharedRows && { ...sizes, ...sharedRows };
+    return measuredOverlap && { ...baseOverlapFields, ...measuredOverlap };
   };
   return (snapshot) => {
-    if (!results.has(snapshot.id)) results.set(snapshot.id, compareRows(snapshot));
-    return results.get(snapshot.id)!;
+    if (!overlapBySnapshotId.has(snapshot.id)) overlapBySnapshotId.set(snapshot.id, compareRows(snapshot));
+    return overlapBySnapshotId.get(snapshot.id)!;
   };
 }
 

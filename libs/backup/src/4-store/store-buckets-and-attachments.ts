@@ -26,7 +26,7 @@ export async function storeAttachments(
   { summary: parent, intactChunks }: Parent,
 ): Promise<{ attachments: Attachment[]; sizes: Map<string, number>; added: number }> {
   const attachments: Attachment[] = [];
-  const sizes = new Map<string, number>();
+  const chunkSizesByDigest = new Map<string, number>();
   let addedBytes = 0;
   for (const { name, bytes, mode, wholePath, linkTo, encrypted } of files) {
     const sha256 = hash('sha256', bytes, 'hex');
@@ -34,24 +34,33 @@ export async function storeAttachments(
       (each) => each.name === name && each.sha256 === sha256 && each.size === bytes.length,
     );
     if (parentAttachment?.chunks.every((digest) => intactChunks.has(digest))) {
-      for (const digest of parentAttachment.chunks) sizes.set(digest, intactChunks.get(digest)!);
+      for (const digest of parentAttachment.chunks) chunkSizesByDigest.set(digest, intactChunks.get(digest)!);
       attachments.push({ ...parentAttachment, mode, wholePath, linkTo, encrypted });
       continue;
     }
-    const chunks: string[] = [];
+    const chunkDigests: string[] = [];
     for (let start = 0; start < bytes.length; start += ATTACHMENT_BLOCK_SIZE) {
       const block = {
         number: start / ATTACHMENT_BLOCK_SIZE,
         bytes: bytes.subarray(start, start + ATTACHMENT_BLOCK_SIZE),
       };
       const { digest, size } = await putChunk(cluster, 'blocks', encodeBlocksPayload([block]));
-      chunks.push(digest);
-      sizes.set(digest, size);
+      chunkDigests.push(digest);
+      chunkSizesByDigest.set(digest, size);
       addedBytes += size;
     }
-    attachments.push({ name, size: bytes.length, mode, sha256, chunks, wholePath, linkTo, encrypted });
+    attachments.push({
+      name,
+      size: bytes.length,
+      mode,
+      sha256,
+      chunks: chunkDigests,
+      wholePath,
+      linkTo,
+      encrypted,
+    });
   }
-  return { attachments, sizes, added: addedBytes };
+  return { attachments, sizes: chunkSizesByDigest, added: addedBytes };
 }
 
 /** Stores the given buckets, which exclude `key`, in one chunk. */

@@ -36,9 +36,9 @@ export function storeDecodedRows(
   return storeRows({
     ...options,
     rows,
-    jobOf: createRowsJobFactory(options),
-    onMatched: tracker.matched,
-    onChunk: tracker.chunk,
+    buildChunkJob: createRowsJobFactory(options),
+    onMatched: tracker.reportMatchedCounts,
+    onChunk: tracker.reportStoredChunk,
     parent: parent.chunks,
     parentTables: parent.map?.tables ?? [],
     young: findChunksUnderMinStorageDuration(parent.listing),
@@ -65,13 +65,13 @@ export async function storeIncrementalRows(
   parent: { readonly chunks: readonly RowChunk[]; readonly tables: readonly { readonly size: number }[] },
 ): Promise<StoredRowsResult> {
   const tracker = createStoreProgressTracker(options);
-  const newRows = rows.count - parentRowCount;
-  tracker.matched({ newRows, knownRows: parentRowCount, rowsToStore: newRows });
+  const newRowCount = rows.count - parentRowCount;
+  tracker.reportMatchedCounts({ newRows: newRowCount, knownRows: parentRowCount, rowsToStore: newRowCount });
   const liveRowTrackers = createEmptyLiveRowTrackers(parent.chunks);
   const writer = new ChunkWriter({
     ...options,
-    jobOf: createRowsJobFactory(options),
-    onChunk: tracker.chunk,
+    buildChunkJob: createRowsJobFactory(options),
+    onChunk: tracker.reportStoredChunk,
   });
   const yieldIfDue = createEventLoopYielder(options.signal);
   let position = 0;
@@ -94,10 +94,10 @@ export async function storeIncrementalRows(
   return {
     ...(await writer.finish()),
     kept: liveRowTrackers.filter((chunkUse) => chunkUse.rows > 0).map(withLiveMap),
-    newRows,
+    newRows: newRowCount,
     knownRows: parentRowCount,
     rewrittenRows: 0,
-    sawAll: true,
+    comparedAllParentChunks: true,
     loadTable: createTableLoader(options.cluster, parent.tables),
   };
 }
@@ -120,18 +120,18 @@ function createRowsJobFactory({
 }
 
 function createStoreProgressTracker({ progress }: Observer): {
-  readonly matched: (matchedCounts: MatchedCounts) => void;
-  readonly chunk: (stored: { rows: number; bytes: number }) => void;
+  readonly reportMatchedCounts: (matchedCounts: MatchedCounts) => void;
+  readonly reportStoredChunk: (stored: { rows: number; bytes: number }) => void;
 } {
   let counts: MatchedCounts = { newRows: 0, knownRows: 0, rowsToStore: 0 };
   const totals = { rows: 0, bytes: 0 };
   const emitProgress = (): void => progress?.({ stage: 'store', ...counts, ...totals });
   return {
-    matched(matchedCounts) {
+    reportMatchedCounts(matchedCounts) {
       counts = matchedCounts;
       emitProgress();
     },
-    chunk({ rows, bytes }) {
+    reportStoredChunk({ rows, bytes }) {
       totals.rows += rows;
       totals.bytes += bytes;
       emitProgress();

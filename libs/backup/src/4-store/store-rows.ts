@@ -68,7 +68,7 @@ export interface StoredRowsResult extends WrittenChunks {
   /** Rows that the parent had and that were stored again. */
   readonly rewrittenRows: number;
   /** Whether the rows were compared with all of the parent's chunks. False if a table was unreadable. */
-  readonly sawAll: boolean;
+  readonly comparedAllParentChunks: boolean;
   readonly loadTable: LoadTable;
 }
 
@@ -82,32 +82,39 @@ export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsRe
   const { cluster, rows } = options;
   const loadTable = treatUnreadableAsCorrupt(createTableLoader(cluster, options.parentTables));
   const {
-    parent,
+    parent: parentChunks,
     uses: liveRowTrackers,
-    newRows,
+    newRows: newRowCount,
     newBytes,
   } = await matchRowsSkippingCorruptTables(options, loadTable);
-  const policy = { ...DEFAULT_REWRITE, chunkBytes: CHUNK_BYTES, chunkRows: CHUNK_ROWS };
+  const rewritePolicy = { ...DEFAULT_REWRITE, chunkBytes: CHUNK_BYTES, chunkRows: CHUNK_ROWS };
   const shouldRewriteChunk = chooseChunksToRewrite(
     liveRowTrackers,
     newBytes,
-    policy,
+    rewritePolicy,
     (digest) => options.young?.has(digest) === true,
   );
-  const rewrittenRows = liveRowTrackers.reduce(
+  const rewrittenRowCount = liveRowTrackers.reduce(
     (sum, tracker, i) => sum + (shouldRewriteChunk[i] ? tracker.rows : 0),
     0,
   );
-  const knownRows = rows.count - newRows;
-  options.onMatched?.({ newRows, knownRows, rowsToStore: newRows + rewrittenRows });
+  const knownRowCount = rows.count - newRowCount;
+  options.onMatched?.({
+    newRows: newRowCount,
+    knownRows: knownRowCount,
+    rowsToStore: newRowCount + rewrittenRowCount,
+  });
 
   const writer = new ChunkWriter(options);
   const yieldIfDue = createEventLoopYielder(options.signal);
-  if (newRows > 0 || shouldRewriteChunk.includes(true)) {
-    for await (const { batch, chunk } of matchRowsAgainstParent(rows, iterateLiveRows(parent, loadTable))) {
+  if (newRowCount > 0 || shouldRewriteChunk.includes(true)) {
+    for await (const { batch, chunk: parentChunkIndexes } of matchRowsAgainstParent(
+      rows,
+      iterateLiveRows(parentChunks, loadTable),
+    )) {
       await yieldIfDue();
       for (let i = 0; i < batch.count; i++) {
-        if (chunk[i]! >= 0 && !shouldRewriteChunk[chunk[i]!]) continue;
+        if (parentChunkIndexes[i]! >= 0 && !shouldRewriteChunk[parentChunkIndexes[i]!]) continue;
         const backpressure = writer.add(batch, i);
         if (backpressure !== undefined) await backpressure;
       }
@@ -116,10 +123,10 @@ export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsRe
   return {
     ...(await writer.finish()),
     kept: selectKeptChunks(liveRowTrackers, shouldRewriteChunk),
-    newRows,
-    knownRows,
-    rewrittenRows,
-    sawAll: parent.length === options.parent.length,
+    newRows: newRowCount,
+    knownRows: knownRowCount,
+    rewrittenRows: rewrittenRowCount,
+    comparedAllParentChunks: parentChunks.length === options.parent.length,
     loadTable,
   };
 }
@@ -156,52 +163,55 @@ async function matchRowsSkippingCorruptTables(
   options: StoreRowsOptions,
   loadTable: LoadTable,
 ): Promise<KnownRows> {
-  let parent = options.parent;
+  let parentChunks = options.parent;
   for (;;) {
     try {
-      return await matchRowsWithParent(options, parent, loadTable);
+      return await matchRowsWithParent(options, parentChunks, loadTable);
     } catch (error) {
-      const table = error instanceof KlosetStoreError ? error.context['table'] : undefined;
-      const intactChunks = parent.filter((chunk) => chunk.table !== table);
-      if (intactChunks.length === parent.length) throw error;
-      const lostChunkCount = parent.length - intactChunks.length;
+      const corruptTableDigest = error instanceof KlosetStoreError ? error.context['table'] : undefined;
+      const intactChunks = parentChunks.filter((chunk) => chunk.table !== corruptTableDigest);
+      if (intactChunks.length === parentChunks.length) throw error;
+      const lostChunkCount = parentChunks.length - intactChunks.length;
       options.warn?.(
         `${(error as Error).message} The rows of the ${lostChunkCount} chunks that it lists are stored again.`,
       );
-      parent = intactChunks;
+      parentChunks = intactChunks;
     }
   }
 }
 
 async function matchRowsWithParent(
   { rows, signal }: StoreRowsOptions,
-  parent: readonly RowChunk[],
+  parentChunks: readonly RowChunk[],
   loadTable: LoadTable,
 ): Promise<KnownRows> {
-  const liveRowTrackers = createEmptyLiveRowTrackers(parent);
-  let newRows = 0;
+  const liveRowTrackers = createEmptyLiveRowTrackers(parentChunks);
+  let newRowCount = 0;
   let newBytes = 0;
   const yieldIfDue = createEventLoopYielder(signal);
-  for await (const { batch, chunk, index } of matchRowsAgainstParent(
+  for await (const { batch, chunk: parentChunkIndexes, index: parentRowIndexes } of matchRowsAgainstParent(
     rows,
-    iterateLiveRows(parent, loadTable),
+    iterateLiveRows(parentChunks, loadTable),
   )) {
     await yieldIfDue();
     for (let i = 0; i < batch.count; i++) {
       const size = batch.u32[i * ROW_U32 + LENGTH]!;
-      if (chunk[i]! >= 0) {
-        markLive(liveRowTrackers[chunk[i]!]!, index[i]!, size);
+      if (parentChunkIndexes[i]! >= 0) {
+        markLive(liveRowTrackers[parentChunkIndexes[i]!]!, parentRowIndexes[i]!, size);
       } else {
-        newRows++;
+        newRowCount++;
         newBytes += size;
       }
     }
   }
-  return { parent, uses: liveRowTrackers, newRows, newBytes };
+  return { parent: parentChunks, uses: liveRowTrackers, newRows: newRowCount, newBytes };
 }
 
-function selectKeptChunks(uses: readonly ChunkUse[], shouldRewriteChunk: readonly boolean[]): RowChunk[] {
-  return uses.filter((tracker, i) => tracker.rows > 0 && !shouldRewriteChunk[i]).map(withLiveMap);
+function selectKeptChunks(
+  liveRowTrackers: readonly ChunkUse[],
+  shouldRewriteChunk: readonly boolean[],
+): RowChunk[] {
+  return liveRowTrackers.filter((tracker, i) => tracker.rows > 0 && !shouldRewriteChunk[i]).map(withLiveMap);
 }
 
 /**
@@ -214,7 +224,7 @@ interface ChunkWriterOptions {
   readonly cluster: Cluster;
   readonly sink: ChunkSink;
   /** Builds the thread job that creates a chunk from the rows. */
-  readonly jobOf: (cut: CutChunk) => ChunkJob;
+  readonly buildChunkJob: (cut: CutChunk) => ChunkJob;
   readonly signal?: AbortSignal | undefined;
   /** Called when a chunk has been stored. */
   readonly onChunk?: ((progress: { rows: number; bytes: number }) => void) | undefined;
@@ -287,21 +297,23 @@ export class ChunkWriter {
     };
   }
 
-  async #sendChunkToSink(cut: CutChunk): Promise<void> {
-    const { sink, jobOf, signal } = this.#options;
+  async #sendChunkToSink(cutChunk: CutChunk): Promise<void> {
+    const { sink, buildChunkJob, signal } = this.#options;
     this.#throwIfFailed();
-    const pendingPut = sink.put(jobOf(cut));
+    const pendingPut = sink.put(buildChunkJob(cutChunk));
     // Avoid an unhandled rejection if the backup is aborted before the sink answers.
-    pendingPut.then(({ stored: later }) => later.catch(() => undefined)).catch(() => undefined);
-    const columns = encodeColumns(cut.rows, 0, cut.rows.count);
+    pendingPut
+      .then(({ stored: storedPromise }) => storedPromise.catch(() => undefined))
+      .catch(() => undefined);
+    const columns = encodeColumns(cutChunk.rows, 0, cutChunk.rows.count);
     const { sequence, stored } = await unlessAborted(pendingPut, signal);
     const section: Pending = {
       sequence,
       stored: undefined,
-      rows: cut.rows.count,
-      plainBytes: cut.bytes,
-      firstMain: cut.rows.main[0]!,
-      firstSub: cut.rows.sub[0]!,
+      rows: cutChunk.rows.count,
+      plainBytes: cutChunk.bytes,
+      firstMain: cutChunk.rows.main[0]!,
+      firstSub: cutChunk.rows.sub[0]!,
       columns,
     };
     this.#pending.push(section);

@@ -38,11 +38,11 @@ export async function storeTables(
     chunks,
     rows: chunks.reduce((sum, chunk) => sum + chunk.rows, 0),
   }));
-  const newRows = newSections.reduce((sum, section) => sum + section.rows, 0);
+  const newRowCount = newSections.reduce((sum, section) => sum + section.rows, 0);
   const tableRowCounts = tables.map(({ rows }) => rows);
   const tableIndexesToMerge = new Set(
     chooseIndexesForSizeTieredMerge(
-      newRows > 0 ? [...tableRowCounts, newRows] : tableRowCounts,
+      newRowCount > 0 ? [...tableRowCounts, newRowCount] : tableRowCounts,
       FULL_TABLE_ROWS,
     ),
   );
@@ -73,8 +73,8 @@ export async function storeTables(
     await putObject(cluster.store, tableName(cluster.id, table.digest), table.parts);
     addedBytes += table.size;
     resultTables.push({ digest: table.digest, size: table.size });
-    group.forEach(({ section: { columns: _, ...section }, live }, sectionIndex) => {
-      rowChunks.push({ ...section, table: table.digest, section: sectionIndex, live });
+    group.forEach(({ section: { columns: _, ...section }, live: liveMap }, sectionIndex) => {
+      rowChunks.push({ ...section, table: table.digest, section: sectionIndex, live: liveMap });
     });
   }
   return { rowChunks: rowChunks.sort(compareByRevision), tables: resultTables, added: addedBytes };

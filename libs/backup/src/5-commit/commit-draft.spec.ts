@@ -18,7 +18,7 @@ import {
   bindStorageMethods,
   Crash,
   buildEtcdFile,
-  faultyStorage,
+  createCrashingStorage,
   makeTestStore,
   ScratchFolder,
   type TestStore,
@@ -182,7 +182,11 @@ it('a commit that crashes at any request is completed by the next one, giving on
   const points: string[] = [];
   for (let request = 1; ; request++) {
     // A crash before a request leaves the same state as a crash after the previous one.
-    const { storage, requests } = faultyStorage(withClock(test.cluster).store.storage, request, 'after');
+    const { storage, requests } = createCrashingStorage(
+      withClock(test.cluster).store.storage,
+      request,
+      'after',
+    );
     const crashing = await Promise.allSettled([commit(drafted, withStorage(test.cluster, storage))]);
     if (crashing[0].status === 'fulfilled') break;
     expect(crashing[0].reason).toBeInstanceOf(Crash);

@@ -117,10 +117,10 @@ async function writeTablesAndRecord(
 
 function buildTableSectionsFromDraft(
   draft: SnapshotDraft,
-  storedOf: (sequence: number) => StoredChunk | undefined,
+  findStoredChunk: (sequence: number) => StoredChunk | undefined,
 ): TableSection[] {
   return draft.sections.map((section) => {
-    const storedChunk = section.stored ?? storedOf(section.sequence);
+    const storedChunk = section.stored ?? findStoredChunk(section.sequence);
     if (storedChunk === undefined) throw missingChunkError(draft, section.sequence);
     return toTableSection(section, storedChunk);
   });

@@ -1,6 +1,6 @@
 import {
   KlosetStoreError,
-  listObjectsAfterCommit,
+  waitForPrunesAndListObjects,
   getDeletionTimings,
   putObject,
   readRecordWithoutDecrypting,
@@ -41,7 +41,7 @@ export async function commitSnapshotRecord(input: CommitInput): Promise<Snapshot
   const { cluster, summary, map, attachmentSizes, startedAt, now } = input;
   await (input.clock ?? requireClockInSyncWithStore(cluster.store.storage, now));
   const elapsedMs = now().getTime() - startedAt.getTime();
-  if (elapsedMs > getDeletionTimings(cluster.store).backupMs) {
+  if (elapsedMs > getDeletionTimings(cluster.store).maxBackupMs) {
     throw new KlosetStoreError(
       'store.backup-too-long',
       `the backup took ${Math.round(elapsedMs / 3_600_000)} hours: the objects that it reuses may have been pruned in the meantime`,
@@ -58,9 +58,9 @@ export async function commitSnapshotRecord(input: CommitInput): Promise<Snapshot
     if (existingSnapshot !== undefined) return existingSnapshot;
   }
   // Convert the start to the store's clock conservatively, by adding the largest permitted skew.
-  const cutoffTime = new Date(startedAt.getTime() + MAX_CLOCK_SKEW_MS);
+  const startTimeWithMaxSkew = new Date(startedAt.getTime() + MAX_CLOCK_SKEW_MS);
   await requireRecordAndObjectsStored(cluster, summary.id, neededObjects, {
-    since: cutoffTime,
+    since: startTimeWithMaxSkew,
     backup: { parent: summary.parent },
   });
   return finalSummary;
@@ -142,7 +142,7 @@ export async function requireRecordAndObjectsStored(
   needs: readonly NeededObject[],
   { since, again: retryAdvice = 'Run the backup again', ...options }: CompleteOptions = {},
 ): Promise<void> {
-  const { chunks, tables, snapshots } = await listObjectsAfterCommit(
+  const { chunks, tables, snapshots } = await waitForPrunesAndListObjects(
     cluster,
     new Map([[id, since]]),
     options,

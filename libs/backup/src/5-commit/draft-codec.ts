@@ -50,10 +50,10 @@ export function decodeDraft(bytes: Uint8Array): SnapshotDraft {
     );
   }
   if (buffer.length < HEAD_BYTES) throw unreadableDraftError('it is truncated');
-  const size = buffer.readUInt32LE(1);
-  if (size > MAX_BYTES) throw unreadableDraftError(`it claims ${size} bytes`);
+  const plaintextBytes = buffer.readUInt32LE(1);
+  if (plaintextBytes > MAX_BYTES) throw unreadableDraftError(`it claims ${plaintextBytes} bytes`);
   try {
-    return readDraft(decompress(buffer.subarray(HEAD_BYTES), size));
+    return readDraft(decompress(buffer.subarray(HEAD_BYTES), plaintextBytes));
   } catch (cause) {
     // Whatever the cause, an undecodable draft means that the cluster is read again.
     throw unreadableDraftError(
@@ -65,19 +65,19 @@ export function decodeDraft(bytes: Uint8Array): SnapshotDraft {
 
 function writeDraft(draft: SnapshotDraft): Uint8Array {
   const writer = new ByteWriter(64 * 1024)
-    .raw(Buffer.from(draft.store, 'hex'))
-    .raw(Buffer.from(draft.cluster, 'hex'))
+    .writeBytes(Buffer.from(draft.store, 'hex'))
+    .writeBytes(Buffer.from(draft.cluster, 'hex'))
     .varint(draft.epoch)
     .varint(draft.startedAt.getTime())
     .varint(draft.newestConfig === undefined ? 0 : Number(draft.newestConfig))
-    .lengthPrefixed(encodeSummary(draft.summary));
+    .writeLengthPrefixed(encodeSummary(draft.summary));
   for (const objects of [draft.tables, draft.bucketChunks, draft.attachmentChunks]) {
     writer.varint(objects.length);
     for (const object of objects) writeDigestAndSize(writer, object);
   }
-  const tables = new Map(draft.tables.map(({ digest }, i) => [digest, i]));
+  const tableIndexByDigest = new Map(draft.tables.map(({ digest }, i) => [digest, i]));
   writer.varint(draft.rowChunks.length);
-  for (const chunk of draft.rowChunks) writeRowChunk(writer, chunk, tables);
+  for (const chunk of draft.rowChunks) writeRowChunk(writer, chunk, tableIndexByDigest);
   writer.varint(draft.sections.length);
   for (const section of draft.sections) writeSection(writer, section);
   return writer.finish();
@@ -85,18 +85,18 @@ function writeDraft(draft: SnapshotDraft): Uint8Array {
 
 function readDraft(plain: Uint8Array): SnapshotDraft {
   const reader = new ByteReader(plain, 'a draft');
-  const store = toHex(reader.raw(16));
-  const cluster = toHex(reader.raw(16));
+  const store = toHex(reader.readBytes(16));
+  const cluster = toHex(reader.readBytes(16));
   const epoch = reader.varint();
   const startedAt = new Date(reader.varint());
   if (Number.isNaN(startedAt.getTime())) throw reader.malformedError('its start time is invalid');
   const newestConfigNumber = reader.varint();
-  const summary = decodeSummary(reader.lengthPrefixed());
+  const summary = decodeSummary(reader.readLengthPrefixed());
   const [tables, bucketChunks, attachmentChunks] = [0, 1, 2].map(() =>
-    Array.from({ length: reader.itemCount(33) }, () => readDigestAndSize(reader)),
+    Array.from({ length: reader.readItemCount(33) }, () => readDigestAndSize(reader)),
   ) as [StoredChunk[], StoredChunk[], StoredChunk[]];
-  const rowChunks = Array.from({ length: reader.itemCount(40) }, () => readRowChunk(reader, tables));
-  const sections = Array.from({ length: reader.itemCount(7) }, () => readSection(reader));
+  const rowChunks = Array.from({ length: reader.readItemCount(40) }, () => readRowChunk(reader, tables));
+  const sections = Array.from({ length: reader.readItemCount(7) }, () => readSection(reader));
   reader.requireEnd();
   return {
     store,
@@ -113,25 +113,29 @@ function readDraft(plain: Uint8Array): SnapshotDraft {
   };
 }
 
-function writeRowChunk(out: ByteWriter, chunk: RowChunk, tables: ReadonlyMap<string, number>): void {
-  const table = tables.get(chunk.table);
-  if (table === undefined)
+function writeRowChunk(
+  out: ByteWriter,
+  chunk: RowChunk,
+  tableIndexByDigest: ReadonlyMap<string, number>,
+): void {
+  const tableIndex = tableIndexByDigest.get(chunk.table);
+  if (tableIndex === undefined)
     throw new RangeError(`chunk ${chunk.digest} has a table that the draft does not list`);
   writeDigestAndSize(out, { digest: chunk.digest, size: chunk.objectSize });
-  out.varint(table).varint(chunk.section);
+  out.varint(tableIndex).varint(chunk.section);
   writeChunkExtent(out, chunk);
   if (chunk.live === undefined) out.u8(0);
-  else out.u8(1).raw(chunk.live);
+  else out.u8(1).writeBytes(chunk.live);
 }
 
 function readRowChunk(reader: ByteReader, tables: readonly StoredChunk[]): RowChunk {
   const { digest, size: objectSize } = readDigestAndSize(reader);
-  const table = tables[reader.varint()]?.digest;
-  if (table === undefined) throw reader.malformedError('a chunk has a table that it does not list');
-  const section = reader.varint();
+  const tableDigest = tables[reader.varint()]?.digest;
+  if (tableDigest === undefined) throw reader.malformedError('a chunk has a table that it does not list');
+  const sectionIndex = reader.varint();
   const extent = readChunkExtent(reader);
-  const liveMap = readFlag(reader) ? reader.raw(Math.ceil(extent.rows / 8)) : undefined;
-  return { digest, objectSize, table, section, ...extent, live: liveMap };
+  const liveMap = readFlag(reader) ? reader.readBytes(Math.ceil(extent.rows / 8)) : undefined;
+  return { digest, objectSize, table: tableDigest, section: sectionIndex, ...extent, live: liveMap };
 }
 
 function writeSection(out: ByteWriter, section: DraftSection): void {
@@ -139,13 +143,13 @@ function writeSection(out: ByteWriter, section: DraftSection): void {
   if (section.stored === undefined) out.u8(0);
   else writeDigestAndSize(out.u8(1), section.stored);
   writeChunkExtent(out, section);
-  out.lengthPrefixed(section.columns);
+  out.writeLengthPrefixed(section.columns);
 }
 
 function readSection(reader: ByteReader): DraftSection {
   const sequence = reader.varint();
   const storedChunk = readFlag(reader) ? readDigestAndSize(reader) : undefined;
-  return { sequence, stored: storedChunk, ...readChunkExtent(reader), columns: reader.lengthPrefixed() };
+  return { sequence, stored: storedChunk, ...readChunkExtent(reader), columns: reader.readLengthPrefixed() };
 }
 
 /** The properties of a chunk's rows that are known without its table. */
@@ -162,11 +166,11 @@ function readChunkExtent(reader: ByteReader): Place {
 }
 
 function writeDigestAndSize(out: ByteWriter, { digest, size }: StoredChunk): void {
-  out.raw(Buffer.from(digest, 'hex')).varint(size);
+  out.writeBytes(Buffer.from(digest, 'hex')).varint(size);
 }
 
 function readDigestAndSize(reader: ByteReader): StoredChunk {
-  return { digest: toHex(reader.raw(32)), size: reader.varint() };
+  return { digest: toHex(reader.readBytes(32)), size: reader.varint() };
 }
 
 function readFlag(reader: ByteReader): boolean {

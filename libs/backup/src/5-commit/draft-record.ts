@@ -123,7 +123,7 @@ export async function buildSnapshotDraft(
     scannedContent.compactRevision,
     new Set([scannedContent.revision]),
   ).get(scannedContent.revision);
-  const insteadOf = await findLastUnambiguousIdIfAmbiguous(
+  const lastUnambiguousId = await findLastUnambiguousIdIfAmbiguous(
     options,
     parent,
     { end: storedHistoryEnd, link: timelineLink, compareRows },
@@ -136,22 +136,31 @@ export async function buildSnapshotDraft(
     const continuesVerifiedHistory =
       (timelineLink?.linkedRevision ?? 0) > 0 &&
       scannedContent.verdict.proof === 'proven' &&
-      parent.read.rival === undefined;
-    if (insteadOf !== undefined)
-      await warnAboutAmbiguousName(options, options.facts, insteadOf, parent.listing.snapshots);
+      parent.read.otherClusterSnapshot === undefined;
+    if (lastUnambiguousId !== undefined)
+      await warnAboutAmbiguousName(options, options.facts, lastUnambiguousId, parent.listing.snapshots);
     else if (!continuesVerifiedHistory)
-      warnIfOtherCluster(options, options.facts, parent.read.rival ?? parent.summary, scannedContent);
+      warnIfOtherCluster(
+        options,
+        options.facts,
+        parent.read.otherClusterSnapshot ?? parent.summary,
+        scannedContent,
+      );
   }
   options.signal?.throwIfAborted();
-  const { time, isDoubted } = options.facts;
-  const timeAfterParent = chooseIdTimeAfterParent(time, clockOffsetMs, parent.read.rival ?? parent.summary);
+  const { time, isDoubted: isKnownCorrupt } = options.facts;
+  const timeAfterParent = chooseIdTimeAfterParent(
+    time,
+    clockOffsetMs,
+    parent.read.otherClusterSnapshot ?? parent.summary,
+  );
   const idTime = isFromLiveCluster
     ? await chooseIdTimeAfterCorruptRecord(cluster, parent.listing.snapshots, timeAfterParent)
     : time;
   const id = await newSnapshotId(cluster, parent.listing.snapshots, {
     time: idTime,
     revision: scannedContent.revision,
-    isDoubted,
+    isDoubted: isKnownCorrupt,
   });
 
   const rowChunks = [...stored.kept, ...stored.tabled];
@@ -171,7 +180,7 @@ export async function buildSnapshotDraft(
       lastRowCrc: lastCheckpoint?.firstRow,
       laterRowsCrc: lastCheckpoint?.laterRows,
       clockOffsetMs: clockOffsetMs === 0 ? undefined : clockOffsetMs,
-      insteadOf,
+      insteadOf: lastUnambiguousId,
       contestedBy:
         options.isNewCluster === true
           ? undefined
@@ -195,7 +204,7 @@ async function detectTimelineOfLiveBackup(
   { cluster, facts: { etcd }, readClusterRevision, startedAt, clockOffset }: RecordOptions,
   storedHistoryEnd: HistoryEnd | undefined,
   compareRows: CompareRows,
-  { revision, compactRevision, sequence, verdict }: ScannedContent,
+  { revision, compactRevision, sequence: rowSequence, verdict }: ScannedContent,
 ): Promise<TimelineLink | undefined> {
   if (readClusterRevision === undefined) return undefined;
   return detectTimeline(storedHistoryEnd, {
@@ -203,7 +212,7 @@ async function detectTimelineOfLiveBackup(
     revision,
     compactRevision,
     // Omit the rows after a hash mismatch, because the rows of a corrupt member differ from the store even without a rollback.
-    rows: verdict.proof === 'mismatch' ? undefined : sequence,
+    rows: verdict.proof === 'mismatch' ? undefined : rowSequence,
     epoch: cluster.ring.epoch,
     startedAtMs: startedAt.getTime() + ((await clockOffset) ?? 0),
     isConfirmed: verdict.proof === 'proven',
@@ -259,7 +268,7 @@ async function findLastUnambiguousIdIfAmbiguous(
     link: timelineLink,
     compareRows,
   }: { end: HistoryEnd | undefined; link: TimelineLink | undefined; compareRows: CompareRows },
-  { revision, compactRevision, total: rows, sequence }: ScannedContent,
+  { revision, compactRevision, total: rowCount, sequence: rowSequence }: ScannedContent,
 ): Promise<string | undefined> {
   // Prefer the last snapshot of the live cluster. The parent may be an imported file, which does not show which cluster
   // the name refers to.
@@ -282,15 +291,15 @@ async function findLastUnambiguousIdIfAmbiguous(
   );
   if (
     continuesPreviousTimeline &&
-    (previousSnapshot.insteadOf ?? parent.read.rival ?? concurrentBackup) === undefined
+    (previousSnapshot.insteadOf ?? parent.read.otherClusterSnapshot ?? concurrentBackup) === undefined
   )
     return undefined;
   const compareWithStored: CompareRows = (snapshot) =>
-    sequence && storedHistoryEnd
+    rowSequence && storedHistoryEnd
       ? compareWithSnapshotAndChangeLog(
           cluster,
           snapshot,
-          { rows: sequence, compactRevision },
+          { rows: rowSequence, compactRevision },
           compareRows,
           signal,
         )
@@ -301,7 +310,7 @@ async function findLastUnambiguousIdIfAmbiguous(
     time: facts.time,
     revision,
     compactRevision,
-    rows,
+    rows: rowCount,
     compareRows: compareWithStored,
   };
   const unambiguousId =

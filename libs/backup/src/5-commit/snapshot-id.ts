@@ -10,7 +10,7 @@ import {
   SKEW_MS,
   type SnapshotSummary,
   parseIdTime,
-  timestampPrefix,
+  getIdMillisecondPrefix,
 } from '@etcd-kloset/kloset';
 
 /**
@@ -60,10 +60,12 @@ interface NewSnapshot {
 export async function newSnapshotId(
   cluster: Cluster,
   snapshotIds: readonly string[],
-  { time, revision, isDoubted = false }: NewSnapshot,
+  { time, revision, isDoubted: isKnownCorrupt = false }: NewSnapshot,
 ): Promise<string> {
-  const id = isDoubted ? newBackdatedId(time) : newTimestampedId(time);
-  const idsWithSameTime = snapshotIds.filter((each) => timestampPrefix(each) === timestampPrefix(id)).sort();
+  const id = isKnownCorrupt ? newBackdatedId(time) : newTimestampedId(time);
+  const idsWithSameTime = snapshotIds
+    .filter((each) => getIdMillisecondPrefix(each) === getIdMillisecondPrefix(id))
+    .sort();
   if (idsWithSameTime.length === 0) return id;
   const revisions = await Promise.all(idsWithSameTime.map((each) => tryReadRevision(cluster, each)));
   const precedingIndex = revisions.findLastIndex((each) => each !== undefined && each <= revision);

@@ -40,7 +40,7 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 const read = (cluster = 'prod'): Promise<EncryptedAttachment[]> =>
   readCollectedHostFiles(outputFile, writer, cluster, (warning) => warnings.push(warning));
 const decrypt = ({ name, encrypted }: EncryptedAttachment, ring = createOwnerRing(bundle)): string =>
-  Buffer.from(decryptOwnerOnlyAttachment(ring, ring.clusterIdOf('prod'), encrypted, name)).toString();
+  Buffer.from(decryptOwnerOnlyAttachment(ring, ring.getClusterId('prod'), encrypted, name)).toString();
 
 describe('collected host files', () => {
   it('keep their paths, modes and links, and only the owner can decrypt them', async () => {

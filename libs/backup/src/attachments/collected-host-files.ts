@@ -50,15 +50,15 @@ export class HostFileCollector {
       const ring = await openKeyRing();
       const { readPresetFiles } = await import('./preset-files.ts');
       const { files, warnings } = await readPresetFiles(preset, root);
-      const contents = files.map(({ name, mode, linkTo, bytes }) => [
+      const fingerprintEntries = files.map(({ name, mode, linkTo, bytes }) => [
         name,
         mode,
         linkTo,
         hash('sha256', bytes),
       ]);
-      const fingerprint = JSON.stringify([ring.store, ring.epoch, contents]);
+      const fingerprint = JSON.stringify([ring.store, ring.epoch, fingerprintEntries]);
       if (fingerprint === this.#fingerprint) return;
-      const clusterId = ring.clusterIdOf(cluster);
+      const clusterId = ring.getClusterId(cluster);
       const encryptedFiles = files.map(({ name, mode, linkTo, bytes }) => {
         const base64 = Buffer.from(encryptOwnerOnlyAttachment(ring, clusterId, bytes)).toString('base64');
         return { name, mode, linkTo, base64 };
@@ -94,7 +94,7 @@ export async function readCollectedHostFiles(
     warn(`This snapshot has no host files: ${collection.error}`);
     return [];
   }
-  if (collection.store !== ring.store || collection.clusterId !== ring.clusterIdOf(cluster)) {
+  if (collection.store !== ring.store || collection.clusterId !== ring.getClusterId(cluster)) {
     warn(`This snapshot has no host files: those in ${file} are encrypted for another store or cluster.`);
     return [];
   }

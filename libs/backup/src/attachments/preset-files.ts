@@ -43,24 +43,24 @@ export async function readPresetFiles(preset: AttachPreset, root = '/'): Promise
   const host: HostFiles = { root };
   const parseErrors: HostError[] = [];
   const {
-    essential,
-    usual,
-    possible,
-    named: namedFiles,
+    identifyingPaths,
+    expectedPaths,
+    optionalPaths,
+    apiServerFiles: namedFiles,
   } = await resolvePresetPaths(preset, host, parseErrors);
   const filesByName = new Map<string, FoundFile>();
   const missingFiles: string[] = [];
-  for (const name of [...new Set([...essential, ...usual, ...namedFiles, ...possible])]) {
+  for (const name of [...new Set([...identifyingPaths, ...expectedPaths, ...namedFiles, ...optionalPaths])]) {
     const files = await listFiles(host, name, []);
     for (const file of files) filesByName.set(file.name, file);
-    if (files.length === 0 && !possible.includes(name)) missingFiles.push(name);
+    if (files.length === 0 && !optionalPaths.includes(name)) missingFiles.push(name);
   }
   const warnings = parseErrors.map(
     ({ message }) => `${message}. Files that it names may be missing from this backup`,
   );
-  if (essential.every((name) => missingFiles.includes(name))) {
-    if (parseErrors.length === 0) throw wrongDistributionError(preset, root, essential);
-    warnings.push(`this backup lacks /${essential.join(', /')}, which a restore needs`);
+  if (identifyingPaths.every((name) => missingFiles.includes(name))) {
+    if (parseErrors.length === 0) throw wrongDistributionError(preset, root, identifyingPaths);
+    warnings.push(`this backup lacks /${identifyingPaths.join(', /')}, which a restore needs`);
   }
   const missingNamedFile = namedFiles.find((name) => missingFiles.includes(name));
   if (missingNamedFile !== undefined) throw missingApiServerFileError(root, missingNamedFile);

@@ -111,18 +111,19 @@ export async function importSnapshot(
     packedFile = await openPackedFile(file, { input, attached: attachedFiles });
     const snapshotTime = determineSnapshotTime({ ...packedFile, given: options.time, now: startedAt });
     await requireClockInSyncWithStore(cluster.store.storage, now);
-    intake = await spoolAndScanFile(packedFile, options, threads, ring.idKey(cluster.id, ring.epoch));
+    intake = await spoolAndScanFile(packedFile, options, threads, ring.rowHashKey(cluster.id, ring.epoch));
     const checksumMismatch = describeChecksumMismatch(intake, file);
     if (checksumMismatch !== undefined && options.skipHashCheck !== true)
       throw digestMismatchError(checksumMismatch);
     requireReadableByEtcd(intake, file);
-    const { attachments: archiveAttachments, leftOut } = packedFile.others;
-    const names = archiveAttachments.map(({ name }) => name);
-    if (leftOut.length > 0)
-      warn(`keep ${file}, because these files in it are not stored: ${summarizeEntryNames(leftOut)}`);
-    const existingSnapshotId = findAlreadyImported?.(intake.sha256, names);
+    const { attachments: archiveAttachments, leftOut: skippedEntries } = packedFile.others;
+    const attachmentNames = archiveAttachments.map(({ name }) => name);
+    if (skippedEntries.length > 0)
+      warn(`keep ${file}, because these files in it are not stored: ${summarizeEntryNames(skippedEntries)}`);
+    const existingSnapshotId = findAlreadyImported?.(intake.sha256, attachmentNames);
     if (existingSnapshotId !== undefined) return { present: existingSnapshotId };
-    if (names.length > 0) note?.(`attaching the other files of ${file}: ${summarizeEntryNames(names)}`);
+    if (attachmentNames.length > 0)
+      note?.(`attaching the other files of ${file}: ${summarizeEntryNames(attachmentNames)}`);
     if (checksumMismatch !== undefined)
       warn(
         `${checksumMismatch}. It is stored, but never counts as the latest snapshot: restore it by its id`,
@@ -130,9 +131,9 @@ export async function importSnapshot(
     const { analysis } = intake;
     const storageVersion = analysis.decoded ? analysis.storageVersion : undefined;
     const sink = createLocalSink(cluster, threads);
-    const parent = readParent(cluster, warn, snapshotTime.time);
+    const parentPromise = readParent(cluster, warn, snapshotTime.time);
     // The key file renewal is awaited after the commit, so that a failure of the draft is reported first.
-    const keyFileRenewal = renewKeyFileCopies(Promise.resolve(cluster), parent);
+    const keyFileRenewal = renewKeyFileCopies(Promise.resolve(cluster), parentPromise);
     const { draft, loadTable } = await storeChunksAndDraftRecord({
       progress,
       note,
@@ -154,21 +155,21 @@ export async function importSnapshot(
         isDoubted: checksumMismatch !== undefined,
         labels: options.labels ?? {},
       },
-      prove: () =>
+      verifyRows: () =>
         Promise.resolve(
           buildUnverifiedVerdict('it was imported from a file, so no cluster could verify it', []),
         ),
-      opaqueVerdict: (reason) =>
+      buildOpaqueVerdict: (reason) =>
         buildUnverifiedVerdict(`the file was stored as an opaque snapshot: ${reason}`, []),
       isNewCluster: options.isNewCluster,
       warnings,
       attachments: [...attachedFiles, ...archiveAttachments],
-      parent,
+      parent: parentPromise,
       spoolFolder: options.spoolFolder,
       startedAt,
       signal,
     });
-    const summary = await commitDraft(cluster, draft, (sequence) => sink.storedOf(sequence), {
+    const summary = await commitDraft(cluster, draft, (sequence) => sink.findStoredChunk(sequence), {
       ...options,
       loadTable,
       isNew: true,
@@ -200,7 +201,7 @@ async function spoolAndScanFile(
     if (size !== undefined) requireNotTruncated(size, minimumBytes, file, skipHashCheck);
     const expectedBytes = size ?? minimumBytes + TRAILER_BYTES;
     intake = StreamIntake.open({ threads, idKey, folder: spoolFolder, expected: expectedBytes });
-    const progress = throttleProgress(observer);
+    const reportProgress = throttleProgress(observer);
     let bytes = 0;
     for (let part: Uint8Array | undefined = head; part !== undefined; part = await readNextPart(parts)) {
       signal?.throwIfAborted();
@@ -208,7 +209,7 @@ async function spoolAndScanFile(
       if ((packing !== 'none' || size === undefined) && bytes > minimumBytes + MAX_EXCESS_BYTES)
         throw tooLargeError(file, minimumBytes);
       await intake.write(part);
-      progress({ stage: 'stream', bytes, expected: Math.max(bytes, expectedBytes) });
+      reportProgress({ stage: 'stream', bytes, expected: Math.max(bytes, expectedBytes) });
     }
     requireNotTruncated(bytes, minimumBytes, file, skipHashCheck);
     return await unlessAborted(intake.finish(sizeImpliesTrailingChecksum(bytes)), signal);
@@ -225,8 +226,8 @@ async function spoolAndScanFile(
 async function readNextPart(
   parts: AsyncGenerator<Uint8Array, void, undefined>,
 ): Promise<Uint8Array | undefined> {
-  const step = await parts.next();
-  return step.done === true ? undefined : step.value;
+  const iteratorResult = await parts.next();
+  return iteratorResult.done === true ? undefined : iteratorResult.value;
 }
 
 /** @returns the minimum size of the database according to its meta pages */
@@ -270,9 +271,9 @@ function digestMismatchError(message: string): SnapshotOperationError {
 /** Rejects a file that etcd could not read, because it would be useless for a restore. */
 function requireReadableByEtcd({ analysis, size }: Intake, file: string): void {
   if (analysis.decoded) return;
-  const { foreign, damaged, reason } = analysis;
-  if (foreign) throw badFileError(`${file} is not an etcd database: ${reason}`);
-  if (damaged) throw corruptFileError(file, reason);
+  const { foreign: isNotEtcdDatabase, damaged: isCorrupt, reason } = analysis;
+  if (isNotEtcdDatabase) throw badFileError(`${file} is not an etcd database: ${reason}`);
+  if (isCorrupt) throw corruptFileError(file, reason);
   // Reject an unaligned size, because `etcdutl` would misjudge from it whether the file ends with a checksum.
   if (size % ALIGNMENT !== 0)
     throw truncatedFileError(file, `it ends in the middle of a page and cannot be decoded: ${reason}`);

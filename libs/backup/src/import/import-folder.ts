@@ -50,17 +50,17 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
     outcomes.push(outcome);
     onOutcome?.(outcome);
   };
-  const { files, closed } = await listFiles(folder).catch((cause: unknown) => {
+  const { files, unreadableFolders } = await listFiles(folder).catch((cause: unknown) => {
     throw new SnapshotOperationError('import.bad-file', `the folder ${folder} cannot be read`, { cause });
   });
-  for (const { folder: subfolder, cause } of closed) {
+  for (const { folder: subfolder, cause } of unreadableFolders) {
     recordOutcome({
       file: subfolder,
       state: 'failed',
       error: badFileError(`the folder ${subfolder} cannot be read`, cause),
     });
   }
-  if (files.length === 0 && closed.length === 0) {
+  if (files.length === 0 && unreadableFolders.length === 0) {
     throw new SnapshotOperationError('import.bad-file', `there is no file in the folder ${folder}`, {
       advice: 'Pass the folder that contains your snapshot files.',
     });
@@ -74,7 +74,7 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
       recordOutcome(classifyFailure(file, error));
     }
   }
-  foundFiles.sort((a, b) => +a.madeAt.time - +b.madeAt.time);
+  foundFiles.sort((a, b) => +a.snapshotTime.time - +b.snapshotTime.time);
 
   const { snapshots } = await listSnapshots([clusterByName(store, ring, options.cluster)]);
   const storedSummaries = snapshots.map(({ summary }) => summary);
@@ -85,7 +85,7 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
       ({ stream, attachments }) =>
         stream.sha256 === sha256 && names.every((name) => attachments.some((each) => each.name === name)),
     )?.id;
-  for (const [index, { file, digest, madeAt }] of foundFiles.entries()) {
+  for (const [index, { file, digest, snapshotTime }] of foundFiles.entries()) {
     signal?.throwIfAborted();
     onFile?.(file, { at: index + 1, of: foundFiles.length });
     try {
@@ -100,7 +100,7 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
       }
       const { summary } = result;
       storedSummaries.push(summary);
-      recordOutcome({ file, state: 'imported', summary, madeAt });
+      recordOutcome({ file, state: 'imported', summary, madeAt: snapshotTime });
     } catch (error) {
       signal?.throwIfAborted();
       recordOutcome(classifyFailure(file, error));
@@ -130,7 +130,7 @@ interface FolderListing {
   /** Each file appears once, under its real path if the folder also has symlinks to it. */
   readonly files: readonly string[];
   /** Unreadable folders, which may contain snapshots. */
-  readonly closed: readonly { readonly folder: string; readonly cause: unknown }[];
+  readonly unreadableFolders: readonly { readonly folder: string; readonly cause: unknown }[];
 }
 
 /** @throws NodeJS.ErrnoException when the folder itself cannot be read */
@@ -148,21 +148,21 @@ async function listFiles(folder: string): Promise<FolderListing> {
       unreadableFolders.push({ folder: childPath, cause });
     }
   }
-  const files = new Map<string, string>();
+  const filesByRealPath = new Map<string, string>();
   const links = entries.filter((entry) => entry.isSymbolicLink());
   for (const entry of [...entries.filter((each) => each.isFile()), ...links]) {
     const file = path.join(entry.parentPath, entry.name);
     const realPath = await realpath(file).catch(() => undefined);
-    if (realPath === undefined || files.has(realPath) || !(await stat(realPath)).isFile()) continue;
-    files.set(realPath, file);
+    if (realPath === undefined || filesByRealPath.has(realPath) || !(await stat(realPath)).isFile()) continue;
+    filesByRealPath.set(realPath, file);
   }
-  return { files: [...files.values()].sort(), closed: unreadableFolders };
+  return { files: [...filesByRealPath.values()].sort(), unreadableFolders };
 }
 
 /** A file that begins like a database. */
 interface FoundFile {
   readonly file: string;
-  readonly madeAt: SnapshotTime;
+  readonly snapshotTime: SnapshotTime;
   /** The trailing SHA-256 checksum in hex, if the file is not compressed or archived. */
   readonly digest: string | undefined;
 }
@@ -179,7 +179,7 @@ async function inspectFile(file: string, now: Date): Promise<FoundFile> {
     if (inspection.is === 'something-else') throw notADatabaseError(file, head, inspection.reason);
     return {
       file,
-      madeAt: determineSnapshotTime({ ...packedFile, now }),
+      snapshotTime: determineSnapshotTime({ ...packedFile, now }),
       digest: await readTrailingChecksum(packedFile),
     };
   } finally {

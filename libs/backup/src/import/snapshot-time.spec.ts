@@ -1,8 +1,8 @@
 import { findTimesInName } from './snapshot-time.ts';
 
 const iso = (name: string): string[] =>
-  findTimesInName(name).map(({ time, isDay }) =>
-    isDay ? time.toISOString().slice(0, 10) : time.toISOString().replace('.000Z', 'Z'),
+  findTimesInName(name).map(({ time, isDateOnly }) =>
+    isDateOnly ? time.toISOString().slice(0, 10) : time.toISOString().replace('.000Z', 'Z'),
   );
 
 describe('the time in the name of a snapshot file', () => {

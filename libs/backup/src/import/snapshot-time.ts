@@ -38,29 +38,32 @@ const EARLIEST_SNAPSHOT_TIME = new Date('2014-01-01');
  */
 export function determineSnapshotTime({
   file,
-  given,
-  entry,
+  given: explicitTime,
+  entry: archiveEntryName,
   kept: archiveEntryTime,
-  modified,
+  modified: modifiedAt,
   now,
 }: TimeClues): SnapshotTime {
-  if (given !== undefined) return { time: given, from: 'option', how: 'as given with --time' };
+  if (explicitTime !== undefined) return { time: explicitTime, from: 'option', how: 'as given with --time' };
   const latestAllowedMs = now.getTime() + MAX_CLOCK_SKEW_MS;
   const names = [
     { name: path.basename(file), whose: 'its name' },
-    { name: entry === undefined ? '' : path.posix.basename(entry), whose: 'its name in the archive' },
+    {
+      name: archiveEntryName === undefined ? '' : path.posix.basename(archiveEntryName),
+      whose: 'its name in the archive',
+    },
     // Some tools create one folder per snapshot and give all files the same name.
     {
-      name: modified === undefined ? '' : path.basename(path.dirname(path.resolve(file))),
+      name: modifiedAt === undefined ? '' : path.basename(path.dirname(path.resolve(file))),
       whose: 'the name of its folder',
     },
   ];
-  for (const [index, { name, whose }] of names.entries()) {
+  for (const [index, { name, whose: nameDescription }] of names.entries()) {
     const pastTimes = findTimesInName(name).filter(({ time }) => time.getTime() <= latestAllowedMs);
     // Folder names contain many kinds of numbers, so a date counts only together with a time of day.
-    const times = index === 2 ? pastTimes.filter(({ isDay }) => !isDay) : pastTimes;
+    const times = index === 2 ? pastTimes.filter(({ isDateOnly }) => !isDateOnly) : pastTimes;
     if (times.length > 0)
-      return toSnapshotTime(chooseTimeInFileName(times, modified, file), whose, modified, now);
+      return toSnapshotTime(chooseTimeInFileName(times, modifiedAt, file), nameDescription, modifiedAt, now);
   }
   if (
     archiveEntryTime !== undefined &&
@@ -73,21 +76,21 @@ export function determineSnapshotTime({
       how: 'as recorded in the archive',
     };
   }
-  if (modified === undefined) {
+  if (modifiedAt === undefined) {
     // Do not default to the current time, because an old snapshot would then count as the latest one.
     throw new SnapshotOperationError('import.no-time', `The time of the snapshot in ${file} is unknown.`, {
       advice: 'Use --time to give the time when it was taken.',
     });
   }
-  if (modified.getTime() > latestAllowedMs) {
+  if (modifiedAt.getTime() > latestAllowedMs) {
     throw new SnapshotOperationError(
       'import.no-time',
-      `The modification time of ${file} is in the future (${modified.toISOString()}).`,
+      `The modification time of ${file} is in the future (${modifiedAt.toISOString()}).`,
       { advice: 'Use --time to give the time when it was taken.' },
     );
   }
   return {
-    time: pickEarlierDate(modified, now),
+    time: pickEarlierDate(modifiedAt, now),
     from: 'file',
     how: 'its modification time, because its name contains no time',
   };
@@ -96,32 +99,39 @@ export function determineSnapshotTime({
 function toSnapshotTime(
   namedTime: NamedTime,
   nameDescription: string,
-  modified: Date | undefined,
+  modifiedAt: Date | undefined,
   now: Date,
 ): SnapshotTime {
-  const { time, text, hasZone, isDay } = namedTime;
-  if (isDay && modified !== undefined && matchesModificationTime(namedTime, modified) && modified <= now) {
+  const { time, text, hasZone, isDateOnly } = namedTime;
+  if (
+    isDateOnly &&
+    modifiedAt !== undefined &&
+    matchesModificationTime(namedTime, modifiedAt) &&
+    modifiedAt <= now
+  ) {
     return {
-      time: modified,
+      time: modifiedAt,
       from: 'file',
       how: `its modification time, which matches the date in ${nameDescription}`,
     };
   }
-  const zone = hasZone ? '' : ', assumed to be UTC';
-  const timeOrigin = isDay ? `midnight on the date in ${nameDescription}` : `taken from ${nameDescription}`;
-  return { time: pickEarlierDate(time, now), from: 'name', how: `${timeOrigin} (${text}${zone})` };
+  const timeZoneNote = hasZone ? '' : ', assumed to be UTC';
+  const timeOrigin = isDateOnly
+    ? `midnight on the date in ${nameDescription}`
+    : `taken from ${nameDescription}`;
+  return { time: pickEarlierDate(time, now), from: 'name', how: `${timeOrigin} (${text}${timeZoneNote})` };
 }
 
 /** Chooses the only time, or the only one that agrees with the modification time. */
 function chooseTimeInFileName(
   times: readonly NamedTime[],
-  modified: Date | undefined,
+  modifiedAt: Date | undefined,
   file: string,
 ): NamedTime {
   const [firstTime, ...otherTimes] = times;
   if (otherTimes.length === 0) return firstTime!;
   const [matchingTime, ...otherMatches] = times.filter(
-    (each) => modified !== undefined && matchesModificationTime(each, modified),
+    (each) => modifiedAt !== undefined && matchesModificationTime(each, modifiedAt),
   );
   if (matchingTime !== undefined && otherMatches.length === 0) return matchingTime;
   const texts = times.map(({ time }) => time.toISOString().replace('.000Z', 'Z'));
@@ -138,10 +148,12 @@ function chooseTimeInFileName(
  * Checks a time found in the file name against the modification time. Writing the file may take up to an hour, and a
  * time without a zone may be any local time.
  */
-function matchesModificationTime({ time, hasZone, isDay }: NamedTime, modified: Date): boolean {
+function matchesModificationTime({ time, hasZone, isDateOnly }: NamedTime, modifiedAt: Date): boolean {
   const timeZoneToleranceMs = hasZone ? 0 : 14 * HOUR_MS;
-  const offsetMs = modified.getTime() - time.getTime();
-  return offsetMs >= -timeZoneToleranceMs && offsetMs <= timeZoneToleranceMs + (isDay ? 24 : 1) * HOUR_MS;
+  const offsetMs = modifiedAt.getTime() - time.getTime();
+  return (
+    offsetMs >= -timeZoneToleranceMs && offsetMs <= timeZoneToleranceMs + (isDateOnly ? 24 : 1) * HOUR_MS
+  );
 }
 
 function pickEarlierDate(a: Date, b: Date): Date {
@@ -156,7 +168,7 @@ interface NamedTime {
   /** False if the name has no time zone, in which case UTC is assumed. */
   readonly hasZone: boolean;
   /** The name has only a date. `time` is the start of that day. */
-  readonly isDay: boolean;
+  readonly isDateOnly: boolean;
 }
 
 const YEAR = String.raw`(?<year>20\d\d)`;
@@ -214,8 +226,8 @@ export function findTimesInName(name: string): readonly NamedTime[] {
     pattern: RegExp,
     toTimes: (match: Groups, text: string) => readonly NamedTime[],
   ): void => {
-    remainingName = remainingName.replace(pattern, (text, ...more) => {
-      const times = toTimes(more.at(-1) as Groups, text);
+    remainingName = remainingName.replace(pattern, (text, ...replacerArgs) => {
+      const times = toTimes(replacerArgs.at(-1) as Groups, text);
       namedTimes.push(...times);
       return times.length > 0 ? '/' : text;
     });
@@ -237,16 +249,16 @@ function parseDateTime({ year, month, day, hour, minute, second, zone }: Groups,
   if (!isValidDate(date)) return [];
   const offset = zone === undefined || /z/i.test(zone) ? 'Z' : `${zone.slice(0, 3)}:${zone.slice(-2)}`;
   const time = new Date(`${date}T${hour!}:${minute!}:${second ?? '00'}${offset}`);
-  return Number.isNaN(time.getTime()) ? [] : [{ time, text, hasZone: zone !== undefined, isDay: false }];
+  return Number.isNaN(time.getTime()) ? [] : [{ time, text, hasZone: zone !== undefined, isDateOnly: false }];
 }
 
 function parseDate(text: string, year: string, month: string, day: string): NamedTime[] {
   const date = `${year}-${month}-${day}`;
-  return isValidDate(date) ? [{ time: new Date(date), text, hasZone: false, isDay: true }] : [];
+  return isValidDate(date) ? [{ time: new Date(date), text, hasZone: false, isDateOnly: true }] : [];
 }
 
 function fromUnixTimestamp(text: string, ms: number): NamedTime {
-  return { time: new Date(ms), text, hasZone: true, isDay: false };
+  return { time: new Date(ms), text, hasZone: true, isDateOnly: false };
 }
 
 /**
@@ -260,7 +272,7 @@ function isValidDate(date: string): boolean {
 
 /** Removes duplicate times, and dates for which a full timestamp on that day was also found. */
 function removeDuplicates(times: readonly NamedTime[]): readonly NamedTime[] {
-  const exactTimes = times.filter(({ isDay }) => !isDay);
+  const exactTimes = times.filter(({ isDateOnly }) => !isDateOnly);
   const isWithinDay = (day: NamedTime, { time, hasZone }: NamedTime): boolean => {
     const offsetMs = time.getTime() - day.time.getTime();
     // The date may be in any time zone.
@@ -268,7 +280,7 @@ function removeDuplicates(times: readonly NamedTime[]): readonly NamedTime[] {
     return offsetMs >= -timeZoneToleranceMs && offsetMs < 24 * HOUR_MS + timeZoneToleranceMs;
   };
   const keptTimes = times.filter(
-    (each) => !each.isDay || !exactTimes.some((exactTime) => isWithinDay(each, exactTime)),
+    (each) => !each.isDateOnly || !exactTimes.some((exactTime) => isWithinDay(each, exactTime)),
   );
-  return keptTimes.filter((each, at) => keptTimes.findIndex(({ time }) => +time === +each.time) === at);
+  return keptTimes.filter((each, index) => keptTimes.findIndex(({ time }) => +time === +each.time) === index);
 }

@@ -29,22 +29,25 @@ export interface AssembledRows {
   readonly revision: number;
   readonly compactRevision: number;
   /** The minimum compact revision that a member must have for its hash to be comparable. */
-  readonly compacted: number;
+  readonly minMemberCompactRevision: number;
   /** Whether all rows of the parent snapshot are included. */
   readonly keepsParentRows: boolean;
   /** If `keepsParentRows` is false: how many of the included parent rows have Kubernetes keys. */
-  readonly keptOfKubernetes: number;
+  readonly keptKubernetesRowCount: number;
   /**
-   * The result of {@link AssembleRowsOptions.hashAt} for `compactRevision`, if the final hash does not cover
+   * The result of {@link AssembleRowsOptions.fetchMemberHash} for `compactRevision`, if the final hash does not cover
    * all rows up to that revision.
    */
-  readonly beginning: Promise<number> | undefined;
+  readonly historyStartHash: Promise<number> | undefined;
 }
 
 export interface AssembleRowsOptions {
-  readonly client: Pick<EtcdClient, 'oldestRevision' | 'watch' | 'listPage' | 'readIndividualKeys'>;
+  readonly client: Pick<
+    EtcdClient,
+    'findOldestReadableRevision' | 'watch' | 'readKeysOnlyPage' | 'readIndividualKeys'
+  >;
   /** A member's HashKV at a revision. */
-  readonly hashAt: (revision: number) => Promise<number>;
+  readonly fetchMemberHash: (revision: number) => Promise<number>;
   readonly parent: {
     readonly id: string;
     readonly revision: number;
@@ -58,12 +61,12 @@ export interface AssembleRowsOptions {
     readonly chunks: readonly RowChunk[];
   };
   /** The revision that the cluster has reached. */
-  readonly reached: number;
+  readonly reachedRevision: number;
   /** An empty spool, which receives the rows. */
-  readonly spooled: SpooledRows;
+  readonly spooledRows: SpooledRows;
   /** The limit for the total size of the rows that are read. */
   readonly maxBytes: number;
-  readonly placeOf: SubRevisionLookup;
+  readonly getSubRevision: SubRevisionLookup;
   readonly loadTable: LoadTable;
   readonly signal: AbortSignal | undefined;
 }
@@ -79,25 +82,27 @@ export interface AssembleRowsOptions {
  * @throws FullSnapshotNeeded; EtcdError, including `etcd.compacted` if etcd compacted a revision that was being read
  */
 export async function assembleRows(options: AssembleRowsOptions): Promise<AssembledRows> {
-  const { client, parent, reached: reachedRevision, spooled: spooledRows, loadTable, signal } = options;
+  const { client, parent, reachedRevision, spooledRows, loadTable, signal } = options;
   // If etcd compacted at exactly the parent's last revision, no hash covers that row any more.
   const precedingRevision = Math.max(1, parent.revision - 1);
-  const oldestRevision = await client.oldestRevision(precedingRevision, reachedRevision);
+  const oldestRevision = await client.findOldestReadableRevision(precedingRevision, reachedRevision);
   const keepsParentRows = oldestRevision === precedingRevision;
   const startRevision = Math.max(oldestRevision, parent.revision);
   const listingRevision = keepsParentRows ? startRevision : Math.min(startRevision + 1, reachedRevision);
 
   const {
-    written,
-    living: liveKeys,
-    listed: listedRows,
-    keptOfKubernetes,
+    written: watchedWrites,
+    liveKeys,
+    listedRows,
+    keptKubernetesRowCount,
   } = await watchWritesAndListKeys(options, startRevision, listingRevision);
   spooledRows.flush();
   // A member serves no listings while it computes a hash, so request the hash for the start of the history now, while
   // the tables are being read.
   const historyStartHash =
-    keepsParentRows || listingRevision === reachedRevision ? undefined : options.hashAt(listingRevision);
+    keepsParentRows || listingRevision === reachedRevision
+      ? undefined
+      : options.fetchMemberHash(listingRevision);
   // Avoid an unhandled rejection. The hash is awaited later, unless an earlier step fails.
   historyStartHash?.catch(() => undefined);
 
@@ -110,53 +115,53 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
     loadTable,
     signal,
   );
-  if (matchedParentRows.mixed.size > 0)
+  if (matchedParentRows.mixedRowsByRevision.size > 0)
     await resolveMixedTransactions(options, matchedParentRows, spooledRowCount, {
       revision: listingRevision,
-      written,
+      written: watchedWrites,
     });
 
   const [rows, addedRows] = [new RowRuns(spooledRows.log), new RowRuns(spooledRows.log)];
   const newestPositions = new Positions(matchedParentRows.states.length + spooledRowCount);
-  const addRow = (place: number, isNewest: boolean): void => {
+  const addRow = (rowIndex: number, isNewest: boolean): void => {
     if (isNewest) newestPositions.addRow(rows.count);
-    rows.add(place, 1);
-    if (place < spooledRowCount) addedRows.add(place, 1);
+    rows.add(rowIndex, 1);
+    if (rowIndex < spooledRowCount) addedRows.add(rowIndex, 1);
   };
   matchedParentRows.states.forEach((state, row) => {
     if (state !== GONE) addRow(spooledRowCount + row, state === NEWEST);
   });
-  for (const { place: rowIndex, key } of listedRows) addRow(rowIndex, !written.keys.has(key));
-  const lastWriteRows = new Set(written.keys.values());
-  for (const rowIndex of written.places) addRow(rowIndex, lastWriteRows.has(rowIndex));
+  for (const { rowIndex, key } of listedRows) addRow(rowIndex, !watchedWrites.keys.has(key));
+  const lastWriteRows = new Set(watchedWrites.keys.values());
+  for (const rowIndex of watchedWrites.places) addRow(rowIndex, lastWriteRows.has(rowIndex));
   return {
     rows,
     newest: newestPositions,
     added: addedRows,
     keepsParentRows,
-    keptOfKubernetes,
-    beginning: historyStartHash,
+    keptKubernetesRowCount,
+    historyStartHash,
     // An etcd that has never been written to is at revision 1, but its snapshots have revision 0.
     revision: reachedRevision === 1 ? parent.revision : reachedRevision,
     compactRevision: keepsParentRows ? parent.compactRevision : listingRevision,
-    compacted: keepsParentRows ? parent.compacted : startRevision,
+    minMemberCompactRevision: keepsParentRows ? parent.compacted : startRevision,
   };
 }
 
 /** The result of the key listing. */
 interface Listed {
   /** The live keys whose rows are in the parent snapshot. */
-  readonly living: LiveKeyRevisions;
-  readonly keptOfKubernetes: number;
+  readonly liveKeys: LiveKeyRevisions;
+  readonly keptKubernetesRowCount: number;
   /** The rows written after the parent and before the start of the watch, in revision order. */
-  readonly listed: readonly ListedRow[];
+  readonly listedRows: readonly ListedRow[];
 }
 
 interface ListedRow {
   readonly main: number;
   readonly sub: number;
   /** The row's position in the log. */
-  readonly place: number;
+  readonly rowIndex: number;
   readonly key: Uint8Array;
 }
 
@@ -169,7 +174,7 @@ async function watchWritesAndListKeys(
   watchAfterRevision: number,
   listingRevision: number,
 ): Promise<Listed & { readonly written: Written }> {
-  const { client, reached: reachedRevision, spooled: spooledRows, maxBytes } = options;
+  const { client, reachedRevision, spooledRows, maxBytes } = options;
   const failureController = new AbortController();
   const signal = AbortSignal.any([
     failureController.signal,
@@ -200,7 +205,7 @@ async function watchWritesAndListKeys(
 const MAX_BUFFERED_PAGES = 16;
 
 async function listKeysAndSpoolChangedRows(
-  { client, parent, spooled, maxBytes, placeOf, signal }: AssembleRowsOptions,
+  { client, parent, spooledRows, maxBytes, getSubRevision, signal }: AssembleRowsOptions,
   watchAfterRevision: number,
   listingRevision: number,
   pendingWrites: Promise<Written>,
@@ -229,16 +234,16 @@ async function listKeysAndSpoolChangedRows(
         keysToFetch.push(getKeyAtIndex(page, i));
     for await (const keys of client.readIndividualKeys(keysToFetch, BigInt(listingRevision))) {
       for (const storedKey of keys) {
-        const subRevision = placeOf(storedKey);
+        const subRevision = getSubRevision(storedKey);
         const { key, value } = encodeKeyAsRow(storedKey, subRevision);
         listedRows.push({
           main: Number(storedKey.modRevision),
           sub: subRevision,
-          place: spooled.add(key, value),
+          rowIndex: spooledRows.add(key, value),
           key: Buffer.from(storedKey.key),
         });
       }
-      if (spooled.bytes > maxBytes) throw tooManyChangesError();
+      if (spooledRows.bytes > maxBytes) throw tooManyChangesError();
     }
   }
   processBufferedPages(await pendingWrites);
@@ -249,7 +254,7 @@ async function listKeysAndSpoolChangedRows(
     throw new UnknownOrder(
       'several keys were written in one transaction, and their order was lost in a compaction',
     );
-  return { living: liveRevisions, keptOfKubernetes, listed: listedRows };
+  return { liveKeys: liveRevisions, keptKubernetesRowCount: keptOfKubernetes, listedRows };
 }
 
 class Positions implements PositionSet {
@@ -276,22 +281,22 @@ class Positions implements PositionSet {
  * @param firstParentRowPosition the log position of the parent's first row
  */
 async function resolveMixedTransactions(
-  { client, parent, spooled, maxBytes, signal }: AssembleRowsOptions,
-  { states, mixed }: ParentRows,
+  { client, parent, spooledRows, maxBytes, signal }: AssembleRowsOptions,
+  { states, mixedRowsByRevision }: ParentRows,
   firstParentRowPosition: number,
-  { revision, written }: { readonly revision: number; readonly written: Written },
+  { revision, written: watchedWrites }: { readonly revision: number; readonly written: Written },
 ): Promise<void> {
   let bytesRead = 0;
   for await (const page of listLiveKeys(client, revision, parent.rowBytes, signal)) {
     const ambiguousKeys = Array.from({ length: page.count }, (_, i) => i)
-      .filter((i) => mixed.has(page.revisions[i]!))
+      .filter((i) => mixedRowsByRevision.has(page.revisions[i]!))
       .map((i) => getKeyAtIndex(page, i));
     for await (const keys of client.readIndividualKeys(ambiguousKeys, BigInt(revision))) {
       for (const key of keys) {
         bytesRead += key.value.length;
-        const row = findRowByHash(spooled, mixed.get(Number(key.modRevision))!, key);
+        const row = findRowByHash(spooledRows, mixedRowsByRevision.get(Number(key.modRevision))!, key);
         if (row === undefined) throw keysNotInParentError(parent.id);
-        states[row - firstParentRowPosition] = written.keys.has(key.key) ? SUPERSEDED : NEWEST;
+        states[row - firstParentRowPosition] = watchedWrites.keys.has(key.key) ? SUPERSEDED : NEWEST;
       }
       if (bytesRead > maxBytes) throw tooManyChangesError();
     }

@@ -20,10 +20,13 @@ export async function storeChangesAndDraftRecord(
   options: DraftChangesOptions,
   changes: ReadChanges,
 ): Promise<MadeDraft> {
-  const { cluster, read } = options;
-  const { parent, rows, spooled: spooledRows, revision, compactRevision, verdict } = changes;
+  const { cluster, read: loadedParent } = options;
+  const { parent, rows, spooledRows, revision, compactRevision, verdict } = changes;
   const { basis, map, summary: parentSummary } = parent;
-  const reusableParent = { ...selectReusableParentChunks(read, 'rows', createWarnCallback(options)), read };
+  const reusableParent = {
+    ...selectReusableParentChunks(loadedParent, 'rows', createWarnCallback(options)),
+    read: loadedParent,
+  };
   const rebuiltBuckets = rebuildBuckets(
     { basis, buckets: parentSummary.buckets },
     compactRevision,
@@ -46,27 +49,32 @@ export async function storeChangesAndDraftRecord(
     rebuiltBuckets,
     keyBucketSummary,
   );
-  const intake = { size: changes.databaseBytes, sha256: '', trailer: undefined };
-  const draft = await buildSnapshotDraft({ ...options, intake }, reusableParent, storedRows, {
-    encoding: 'rows',
-    revision,
-    compactRevision,
-    pageSize: parentSummary.pageSize,
-    total: rows.count,
-    buckets,
-    statusHash,
-    kubernetes: mergeKubernetesFindings(
-      parentSummary.kubernetes,
-      spooledRows.summarizeKubernetesObjects(changes.added),
-      changes,
-    ),
-    bucketChunks: [bucketChunk],
-    keptBucketChunks: map.bucketChunks.slice(0, -1),
-    basis: { ...basis, full: basis.full ?? parentSummary.id },
-    verdict,
-    opaqueReason: undefined,
-    sequence: rows,
-  });
+  const streamSizeAndChecksums = { size: changes.databaseBytes, sha256: '', trailer: undefined };
+  const draft = await buildSnapshotDraft(
+    { ...options, intake: streamSizeAndChecksums },
+    reusableParent,
+    storedRows,
+    {
+      encoding: 'rows',
+      revision,
+      compactRevision,
+      pageSize: parentSummary.pageSize,
+      total: rows.count,
+      buckets,
+      statusHash,
+      kubernetes: mergeKubernetesFindings(
+        parentSummary.kubernetes,
+        spooledRows.summarizeKubernetesObjects(changes.added),
+        changes,
+      ),
+      bucketChunks: [bucketChunk],
+      keptBucketChunks: map.bucketChunks.slice(0, -1),
+      basis: { ...basis, full: basis.full ?? parentSummary.id },
+      verdict,
+      opaqueReason: undefined,
+      sequence: rows,
+    },
+  );
   const { summary } = draft;
   return {
     draft: {
@@ -94,9 +102,13 @@ type Encrypted = KubernetesFindings['encrypted'][number];
 function mergeKubernetesFindings(
   parentFindings: SnapshotSummary['kubernetes'],
   added: KubernetesFindings | undefined,
-  { keepsParentRows, keptOfKubernetes }: Pick<ReadChanges, 'keepsParentRows' | 'keptOfKubernetes'>,
+  {
+    keepsParentRows,
+    keptKubernetesRowCount,
+  }: Pick<ReadChanges, 'keepsParentRows' | 'keptKubernetesRowCount'>,
 ): KubernetesFindings | undefined {
-  const keyCount = (keepsParentRows ? (parentFindings?.keys ?? 0) : keptOfKubernetes) + (added?.keys ?? 0);
+  const keyCount =
+    (keepsParentRows ? (parentFindings?.keys ?? 0) : keptKubernetesRowCount) + (added?.keys ?? 0);
   if (keyCount === 0) return undefined;
   const buildEncryptionKeyId = ({ provider, key }: Encrypted): string => JSON.stringify([provider, key]);
   const encryptionKeysById = new Map(

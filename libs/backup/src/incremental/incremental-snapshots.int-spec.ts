@@ -36,7 +36,7 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
   let tests = 0;
   beforeAll(async () => {
     [etcd, test] = await Promise.all([EtcdCluster.start(), makeTestStore()]);
-    client = await etcd.client();
+    client = await etcd.createClient();
     for (let i = 0; i < 200; i++) await client.put(`/k/${i}`, `value ${i} `.repeat(30));
   });
   beforeEach(() => {
@@ -184,9 +184,9 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
     let last = Infinity;
     const ending = new AbortController();
     const following = followCluster({
-      inStore: (work) => work(clusterByName(test.cluster.store, test.ring, name)),
+      withStoredCluster: (work) => work(clusterByName(test.cluster.store, test.ring, name)),
       connection: { endpoints: etcd.endpoints },
-      backUp: () => backUp(),
+      takeFullSnapshot: () => backUp(),
       everyMs: 50,
       signal: ending.signal,
       onStored: ({ revision }) => revision >= last && written.resolve(revision),
@@ -257,7 +257,7 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
     const [member] = small.members;
     const connection = { endpoints: small.endpoints };
     try {
-      const before = await small.client();
+      const before = await small.createClient();
       await before.put('/same', 'value');
       const last = await before.put('/leader', 'one');
       const other = { connection, cluster: `${name}, compacted` };
@@ -266,7 +266,7 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
       await member!.kill();
       await member!.removeData();
       await member!.start({ extraFlags: ['--initial-cluster', `${member!.name}=${member!.peerUrl}`] });
-      const restored = await small.client();
+      const restored = await small.createClient();
       await restored.put('/same', 'value');
       expect(await restored.put('/leader', 'two')).toBe(last);
       await restored.put('/other', 'value');

@@ -18,14 +18,19 @@ const NO_END = Uint8Array.of(0);
  * @param rowBytes the average size of a row
  */
 export async function* listLiveKeys(
-  client: Pick<EtcdClient, 'listPage'>,
+  client: Pick<EtcdClient, 'readKeysOnlyPage'>,
   revision: number,
   rowBytes: number,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<KeyPage> {
-  const limit = Math.max(1, Math.min(PAGE_KEYS, Math.floor(PAGE_BYTES / rowBytes)));
+  const keysPerPage = Math.max(1, Math.min(PAGE_KEYS, Math.floor(PAGE_BYTES / rowBytes)));
   const requestPageFrom = (key: Uint8Array): Promise<KeyPage> => {
-    const page = client.listPage({ key, rangeEnd: NO_END, revision: BigInt(revision), limit });
+    const page = client.readKeysOnlyPage({
+      key,
+      rangeEnd: NO_END,
+      revision: BigInt(revision),
+      limit: keysPerPage,
+    });
     // Avoid an unhandled rejection, because the prefetched page is never awaited if the consumer stops early.
     page.catch(() => undefined);
     return page;
@@ -41,8 +46,8 @@ export async function* listLiveKeys(
 }
 
 /** Returns a key of the page, without copying. */
-export function getKeyAtIndex({ bytes, places }: KeyPage, i: number): Uint8Array {
-  return bytes.subarray(places[i * 2], places[i * 2 + 1]);
+export function getKeyAtIndex({ bytes, places: keyOffsets }: KeyPage, i: number): Uint8Array {
+  return bytes.subarray(keyOffsets[i * 2], keyOffsets[i * 2 + 1]);
 }
 
 /** Encodes a key as the row that etcd stores in its database. */

@@ -24,13 +24,13 @@ export class LiveKeyRevisions {
   #entries = new Float64Array(1 << 12);
   #count = 0;
 
-  add(main: number, isWrittenAgain: boolean): void {
+  add(modRevision: number, isWrittenAgain: boolean): void {
     if (this.#count === this.#entries.length) {
       const grownArray = new Float64Array(this.#count * 2);
       grownArray.set(this.#entries);
       this.#entries = grownArray;
     }
-    this.#entries[this.#count++] = main * 2 + (isWrittenAgain ? 1 : 0);
+    this.#entries[this.#count++] = modRevision * 2 + (isWrittenAgain ? 1 : 0);
   }
 
   /** Returns the entries in revision order. */
@@ -63,7 +63,7 @@ export interface ParentRows {
   /** `GONE`, `SUPERSEDED` or `NEWEST`, in the order of the log. */
   readonly states: Uint8Array;
   /** The mixed transactions, by revision. */
-  readonly mixed: ReadonlyMap<number, MixedRows>;
+  readonly mixedRowsByRevision: ReadonlyMap<number, MixedRows>;
 }
 
 /**
@@ -75,51 +75,55 @@ export interface ParentRows {
  * @throws FullSnapshotNeeded if the cluster has old keys that the parent lacks
  */
 export async function matchParentRows(
-  { id, chunks, total }: ParentSnapshot,
+  { id, chunks, total: parentRowCount }: ParentSnapshot,
   liveRevisions: Float64Array,
   keepsSupersededRows: boolean,
   log: RowLog,
   loadTable: LoadTable,
   signal: AbortSignal | undefined,
 ): Promise<ParentRows> {
-  const states = new Uint8Array(total);
+  const rowStates = new Uint8Array(parentRowCount);
   const mixedRowsByRevision = new Map<number, MixedRows>();
   const initialRowCount = log.count;
-  let nextIndex = 0;
+  let liveRevisionIndex = 0;
   /** The current revision, its first row, and the number of its rows that are not deletions. */
-  let [mainRevision, from, putCount] = [0, 0, 0];
-  const classifyRowsOfRevision = (to: number): void => {
+  let [mainRevision, firstRowIndex, putCount] = [0, 0, 0];
+  const classifyRowsOfRevision = (endRowIndex: number): void => {
     let [liveKeyCount, rewrittenKeyCount] = [0, 0];
     for (
       ;
-      nextIndex < liveRevisions.length && liveRevisions[nextIndex]! < mainRevision * 2 + 2;
-      nextIndex++
+      liveRevisionIndex < liveRevisions.length && liveRevisions[liveRevisionIndex]! < mainRevision * 2 + 2;
+      liveRevisionIndex++
     ) {
-      if (liveRevisions[nextIndex]! < mainRevision * 2) throw keysNotInParentError(id);
+      if (liveRevisions[liveRevisionIndex]! < mainRevision * 2) throw keysNotInParentError(id);
       liveKeyCount++;
-      rewrittenKeyCount += liveRevisions[nextIndex]! % 2;
+      rewrittenKeyCount += liveRevisions[liveRevisionIndex]! % 2;
     }
     if (liveKeyCount > putCount) throw keysNotInParentError(id);
-    if (keepsSupersededRows) states.fill(SUPERSEDED, from, to);
+    if (keepsSupersededRows) rowStates.fill(SUPERSEDED, firstRowIndex, endRowIndex);
     if (liveKeyCount === 0 || (keepsSupersededRows && rewrittenKeyCount === liveKeyCount)) return;
     if (liveKeyCount < putCount || (rewrittenKeyCount > 0 && rewrittenKeyCount < liveKeyCount)) {
-      mixedRowsByRevision.set(mainRevision, { from: initialRowCount + from, count: to - from });
+      mixedRowsByRevision.set(mainRevision, {
+        from: initialRowCount + firstRowIndex,
+        count: endRowIndex - firstRowIndex,
+      });
       return;
     }
     const state = rewrittenKeyCount === 0 ? NEWEST : SUPERSEDED;
-    if (putCount === to - from) states.fill(state, from, to);
+    if (putCount === endRowIndex - firstRowIndex) rowStates.fill(state, firstRowIndex, endRowIndex);
     else
-      for (let row = from; row < to; row++) if (!isTombstone(log, initialRowCount + row)) states[row] = state;
+      for (let row = firstRowIndex; row < endRowIndex; row++)
+        if (!isTombstone(log, initialRowCount + row)) rowStates[row] = state;
   };
   const yieldIfDue = createEventLoopYielder(signal);
   let rowCount = 0;
   for await (const block of iterateLiveRows(chunks, loadTable)) {
     await yieldIfDue();
-    if (rowCount + block.count > total) break;
+    if (rowCount + block.count > parentRowCount) break;
     for (let i = 0; i < block.count; i++, rowCount++) {
       if (block.main[i]! !== mainRevision) {
         classifyRowsOfRevision(rowCount);
-        [mainRevision, from, putCount] = [block.main[i]!, rowCount, 0];
+        [mainRevision, firstRowIndex, putCount] = [block.main[i]!, rowCount, 0];
       }
       if (block.tombstone[i] === 0) putCount++;
       const { batch, index } = log.append();
@@ -135,13 +139,13 @@ export async function matchParentRows(
     }
   }
   classifyRowsOfRevision(rowCount);
-  if (rowCount !== total) throw new FullSnapshotNeeded(`snapshot ${id} is missing rows`);
-  if (nextIndex < liveRevisions.length) throw keysNotInParentError(id);
-  return { states, mixed: mixedRowsByRevision };
+  if (rowCount !== parentRowCount) throw new FullSnapshotNeeded(`snapshot ${id} is missing rows`);
+  if (liveRevisionIndex < liveRevisions.length) throw keysNotInParentError(id);
+  return { states: rowStates, mixedRowsByRevision };
 }
 
-function isTombstone(log: RowLog, place: number): boolean {
-  return (log.read(place, 1).u32[FLAGS]! & FLAG_TOMBSTONE) !== 0;
+function isTombstone(log: RowLog, rowIndex: number): boolean {
+  return (log.read(rowIndex, 1).u32[FLAGS]! & FLAG_TOMBSTONE) !== 0;
 }
 
 export function keysNotInParentError(snapshot: string): FullSnapshotNeeded {

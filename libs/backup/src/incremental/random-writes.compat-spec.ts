@@ -33,7 +33,7 @@ for (const version of ETCD_VERSIONS) {
       test = await makeTestStore();
       folder = await mkdtemp(path.join(tmpdir(), 'random-writes-'));
       cluster = await EtcdCluster.start({ version });
-      client = await cluster.client();
+      client = await cluster.createClient();
     });
     afterEach(async () => {
       await cluster.stop();
@@ -59,7 +59,7 @@ for (const version of ETCD_VERSIONS) {
       async ({ transactions, light }) => {
         const chance = createSeededRandom(SEED);
         const below = (most: number): number => Math.floor(chance() * most);
-        const writes = new RandomWrites(client, { chance, transactions });
+        const writes = new RandomWrites(client, { random: chance, transactionShare: transactions });
         await writes.write(500);
         const warnings: string[] = [];
         const made: SnapshotSummary[] = [];

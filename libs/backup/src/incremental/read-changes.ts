@@ -57,7 +57,7 @@ export interface ReadChanges extends AssembledRows {
   readonly ranked: readonly RankedMember[];
   readonly databaseBytes: number;
   readonly receivedBytes: number;
-  readonly spooled: SpooledRows;
+  readonly spooledRows: SpooledRows;
   /** The threads that build chunks from the spooled rows. */
   readonly threads: WorkerThreads;
   /** Closes the threads and the spool. */
@@ -84,21 +84,21 @@ const MIN_SIZE_LIMIT = 16 * 1024 * 1024;
 export async function readChanges(options: ReadChangesOptions): Promise<ReadChanges | undefined> {
   const { parent, signal, note, warn } = options;
   try {
-    const basis = requireIncrementalParent(parent, options.fullEveryMs, options.now());
+    const usableParent = requireIncrementalParent(parent, options.fullEveryMs, options.now());
     let getSubRevision = ASSUME_SINGLE_WRITE;
     for (let attempt = 1; ; attempt++) {
       const folder = options.spoolFolder ?? chooseSpoolFolder(MIN_SIZE_LIMIT);
       const { ring, id } = options.cluster;
-      const spooledRows = new SpooledRows(ring.idKey(id, ring.epoch), folder);
+      const spooledRows = new SpooledRows(ring.rowHashKey(id, ring.epoch), folder);
       try {
-        return await attemptReadChanges(options, basis, spooledRows, getSubRevision);
+        return await attemptReadChanges(options, usableParent, spooledRows, getSubRevision);
       } catch (error) {
         spooledRows.close();
         const isCompacted = error instanceof EtcdError && error.code === 'etcd.compacted';
         if (isCompacted && attempt < ATTEMPTS) continue;
         const lookUpSubRevision =
           error instanceof UnknownOrder && getSubRevision === ASSUME_SINGLE_WRITE
-            ? await readSubRevisions(options.cluster, basis.summary, signal)
+            ? await readSubRevisions(options.cluster, usableParent.summary, signal)
             : undefined;
         if (lookUpSubRevision === undefined) throw error;
         getSubRevision = lookUpSubRevision;
@@ -141,7 +141,7 @@ async function attemptReadChanges(
 
   const initialReceivedBytes = client.receivedBytes;
   // List leases before reading the revision, so that a lease that expires in between is still included.
-  const leases = await client.leases(source.member);
+  const leases = await client.listLeaseIds(source.member);
   requireLeaseCountWithinLimit(leases.length);
   const [time, startedAt] = [now(), Date.now()];
   const clusterRevision = Number(await client.linearizableRevision());
@@ -155,7 +155,7 @@ async function attemptReadChanges(
     source: source.member,
     ranked: rankedMembers,
     revision: clusterRevision,
-    begun: startedAt,
+    snapshotStartMs: startedAt,
     scope: 'all',
   });
   const threads = options.makeThreads();
@@ -163,12 +163,12 @@ async function attemptReadChanges(
   try {
     const readPromise = assembleRows({
       client,
-      reached: clusterRevision,
-      spooled,
-      placeOf: getSubRevision,
+      reachedRevision: clusterRevision,
+      spooledRows: spooled,
+      getSubRevision,
       signal,
       parent: toParentForRowAssembly(parent),
-      hashAt: async (revision) => (await client.hashKV(source.member, BigInt(revision))).hash,
+      fetchMemberHash: async (revision) => (await client.hashKV(source.member, BigInt(revision))).hash,
       maxBytes: Math.max(MIN_SIZE_LIMIT, source.status.dbSizeInUse / 2),
       loadTable: createTableLoader(cluster, map.tables),
     });
@@ -190,7 +190,7 @@ async function attemptReadChanges(
       parent,
       verdict,
       ranked: rankedMembers,
-      spooled,
+      spooledRows: spooled,
       threads,
       receivedBytes,
       facts: { time, etcd },
@@ -203,7 +203,7 @@ async function attemptReadChanges(
       },
     };
   } catch (error) {
-    pendingHashes.end();
+    pendingHashes.stopRequesting();
     await threads.close();
     throw error;
   }
@@ -233,10 +233,27 @@ async function verifyRowsAgainstMemberHashes(
   signal: AbortSignal | undefined,
 ): Promise<Verdict> {
   await verifyRowsUpToCompactRevision(assembledRows, signal);
-  const { keepsParentRows, rows, newest, revision, compacted } = assembledRows;
-  const voters = ranked.filter(({ member }) => !member.isLearner).length;
-  const basis = { rows, newest, revision, compactRevision: compacted, voters, scope: 'all' } as const;
-  const verdict = await compareHashes(await pendingHashes.waitForAnswers(compacted), basis, signal);
+  const {
+    keepsParentRows,
+    rows,
+    newest: newestRowPositions,
+    revision,
+    minMemberCompactRevision,
+  } = assembledRows;
+  const voterCount = ranked.filter(({ member }) => !member.isLearner).length;
+  const proofInputs = {
+    rows,
+    newest: newestRowPositions,
+    revision,
+    compactRevision: minMemberCompactRevision,
+    voters: voterCount,
+    scope: 'all',
+  } as const;
+  const verdict = await compareHashes(
+    await pendingHashes.waitForAnswers(minMemberCompactRevision),
+    proofInputs,
+    signal,
+  );
   if (verdict.decodingIsWrong) {
     const mismatchMessage =
       'the members report a different hash, which can be caused by a restore of the cluster';
@@ -264,21 +281,24 @@ async function verifyRowsAgainstMemberHashes(
  * @throws FullSnapshotNeeded; EtcdError
  */
 async function verifyRowsUpToCompactRevision(
-  { rows, newest, beginning, compactRevision }: AssembledRows,
+  { rows, newest: newestRowPositions, historyStartHash, compactRevision }: AssembledRows,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  if (beginning === undefined) return;
+  if (historyStartHash === undefined) return;
   // HashKV includes every assembled row up to `compactRevision`.
-  const [computedHash] = await runWithYields(hashKVInSteps(rows, compactRevision, [0], newest), signal);
-  if ((await beginning) !== computedHash)
+  const [computedHash] = await runWithYields(
+    hashKVInSteps(rows, compactRevision, [0], newestRowPositions),
+    signal,
+  );
+  if ((await historyStartHash) !== computedHash)
     throw new UnknownOrder(
       `a member has different rows up to revision ${compactRevision}, which can be caused by a restore of the cluster or by a transaction that wrote several keys`,
     );
 }
 
 /** @throws FullSnapshotNeeded */
-function requireLeaseCountWithinLimit(leases: number): void {
-  if (leases > MAX_LEASES) throw new FullSnapshotNeeded(`the cluster has more than ${MAX_LEASES} leases`);
+function requireLeaseCountWithinLimit(leaseCount: number): void {
+  if (leaseCount > MAX_LEASES) throw new FullSnapshotNeeded(`the cluster has more than ${MAX_LEASES} leases`);
 }
 
 async function readLeaseTtls(

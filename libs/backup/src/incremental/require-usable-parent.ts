@@ -20,7 +20,7 @@ const MAX_ROWS = 2 ** 26;
  * @throws NoUsableParent
  */
 export function requireIncrementalParent(
-  { snapshot, isOfOurEpoch, intactChunks, intactTables }: ReadParent,
+  { snapshot, hasCurrentKeyEpoch, intactChunks, intactTables }: ReadParent,
   fullEveryMs: number,
   now: Date,
 ): BasisSnapshot {
@@ -28,7 +28,7 @@ export function requireIncrementalParent(
   const { summary, map } = snapshot;
   const { id, basis, encoding, insteadOf, proof, rows } = summary;
   const { rowChunks: chunks, bucketChunks } = map;
-  if (!isOfOurEpoch) throw new NoUsableParent(`the keys were rotated since snapshot ${id}`);
+  if (!hasCurrentKeyEpoch) throw new NoUsableParent(`the keys were rotated since snapshot ${id}`);
   if (basis === undefined || encoding !== 'rows')
     throw new NoUsableParent(`snapshot ${id} was not taken with incremental snapshots enabled, or is opaque`);
   // The members' current hashes do not cover compacted rows, so the parent must have been verified itself.
@@ -50,7 +50,7 @@ export function requireIncrementalParent(
  * @throws NoUsableParent
  */
 export async function requireUnchangedClusterState(
-  client: { readonly hasUsers: () => Promise<boolean> },
+  client: { readonly hasUsersOrRoles: () => Promise<boolean> },
   { summary: { id, etcd, buckets } }: BasisSnapshot,
   currentEtcd: SnapshotSummary['etcd'],
   ranked: readonly RankedMember[],
@@ -67,7 +67,7 @@ export async function requireUnchangedClusterState(
     throw stateChangedError('the etcd version has changed');
   if (hasRowsInBuckets('alarm') || ranked.some(({ alarms }) => alarms.length > 0))
     throw new NoUsableParent('the cluster has an alarm, or had one');
-  if (hasRowsInBuckets('authUsers', 'authRoles') || (await client.hasUsers()))
+  if (hasRowsInBuckets('authUsers', 'authRoles') || (await client.hasUsersOrRoles()))
     throw new NoUsableParent('the cluster has users');
 }
 

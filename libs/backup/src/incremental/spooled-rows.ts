@@ -52,7 +52,7 @@ export class SpooledRows {
   constructor(idKey: Uint8Array, folder: string) {
     this.#hashRow = createRowHasher(idKey);
     this.#digester = new RowDigester(this.#hashRow);
-    this.log = new RowLog({ openSpill: () => openAnonymousTempFile(folder) });
+    this.log = new RowLog({ openSpillFile: () => openAnonymousTempFile(folder) });
     this.spool = openAnonymousTempFile(folder);
   }
 
@@ -93,10 +93,15 @@ export class SpooledRows {
 
   /** Summarises the Kubernetes objects in the given rows. */
   summarizeKubernetesObjects(rows: RowSequence): KubernetesFindings | undefined {
-    const counts = new Uint32Array(this.#digester.kubernetes.classes.length);
+    const rowCountsByClass = new Uint32Array(this.#digester.kubernetesClassifier.classes.length);
     for (const { u32, count } of rows.batches())
-      for (let i = 0; i < count; i++) counts[u32[i * ROW_U32 + FLAGS]! >>> FLAG_BITS]!++;
-    return summarizeKubernetesData(counts, rows, this.#digester, fileSource(this.spool, this.bytes));
+      for (let i = 0; i < count; i++) rowCountsByClass[u32[i * ROW_U32 + FLAGS]! >>> FLAG_BITS]!++;
+    return summarizeKubernetesData(
+      rowCountsByClass,
+      rows,
+      this.#digester,
+      fileSource(this.spool, this.bytes),
+    );
   }
 
   close(): void {

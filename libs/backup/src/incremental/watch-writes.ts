@@ -31,7 +31,7 @@ export interface Written {
 export async function watchWrites(
   client: Pick<EtcdClient, 'watch'>,
   { after, to }: { readonly after: number; readonly to: number },
-  into: SpooledRows,
+  spooledRows: SpooledRows,
   maxBytes: number,
   signal: AbortSignal,
 ): Promise<Written> {
@@ -47,7 +47,7 @@ export async function watchWrites(
         throw new FullSnapshotNeeded(`the watch skipped writes after revision ${gap.after}`);
       for (const { key, value } of rows) {
         findUserKey(value, 0, value.length, keyBounds);
-        const rowIndex = into.add(key, value);
+        const rowIndex = spooledRows.add(key, value);
         writes.places.push(rowIndex);
         const isDeletion = key.length === TOMBSTONE_KEY_SIZE;
         writes.keys.set(
@@ -55,7 +55,7 @@ export async function watchWrites(
           isDeletion ? DELETED : rowIndex,
         );
       }
-      if (into.bytes > maxBytes || writes.keys.size > MAX_KEYS) throw tooManyChangesError();
+      if (spooledRows.bytes > maxBytes || writes.keys.size > MAX_KEYS) throw tooManyChangesError();
       if (rows.length > 0 && revision === BigInt(to)) break;
     }
   } catch (error) {

@@ -19,7 +19,7 @@ for (const version of testedEtcdVersions()) {
         learners: 1,
         flags: ['--quota-backend-bytes=4000000'],
       });
-      const client = await cluster.client();
+      const client = await cluster.createClient();
       for (let i = 0; i < 10; i++) await client.put(`/k/${i}`, 'v');
     });
     afterAll(() => cluster.stop());
@@ -36,9 +36,9 @@ for (const version of testedEtcdVersions()) {
       let found: ClusterProbe;
       // On a busy machine, the leader may change during the probe.
       do {
-        leads = await cluster.leader();
+        leads = await cluster.waitForLeaderIndex();
         found = await probe();
-      } while ((await cluster.leader()) !== leads);
+      } while ((await cluster.waitForLeaderIndex()) !== leads);
       expect(found).toMatchObject({ quorum: true, alarms: [], errors: [] });
       expect(found.clusterId).toMatch(/^[0-9a-f]+$/);
       expect(found.members.map(({ name, learner }) => [name, learner])).toEqual([
@@ -72,7 +72,7 @@ for (const version of testedEtcdVersions()) {
       await down.stop();
       try {
         // The stopped member may have been the leader.
-        await cluster.leader();
+        await cluster.waitForLeaderIndex();
         const found = await probe();
         expect(found.quorum).toBe(true);
         const { status, error } = byName(found).get(down.name)!;
@@ -100,7 +100,7 @@ for (const version of testedEtcdVersions()) {
     });
 
     it('reports an alarm on the member that raised it', async () => {
-      const client = await cluster.client();
+      const client = await cluster.createClient();
       let said = '';
       for (let i = 0; !said.includes('database space exceeded'); i++) {
         await client.put(`/full/${i}`, Buffer.alloc(500_000, i)).catch((error: unknown) => {

@@ -92,7 +92,7 @@ async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
     catchEtcdError(client.alarms()),
     catchEtcdError(client.linearizableRevision()),
     // This request tests the user's permissions, because it needs the root role just as a snapshot does.
-    catchEtcdError(client.hasUsers()),
+    catchEtcdError(client.hasUsersOrRoles()),
   ]);
   const memberStatuses = await Promise.all(
     members.map(async (member) => ({ member, status: await catchEtcdError(client.status(member)) })),
@@ -165,12 +165,12 @@ function toMemberHealth(status: MemberStatus): MemberHealth {
 
 /** Returns the leader that most members report. They learn of an election at different times. */
 function findLeader(statuses: readonly (MemberStatus | EtcdError)[]): string | undefined {
-  const votes = new Map<string, number>();
+  const reportCountByLeader = new Map<string, number>();
   for (const status of statuses) {
     if (status instanceof EtcdError || status.leader === undefined) continue;
-    votes.set(status.leader, (votes.get(status.leader) ?? 0) + 1);
+    reportCountByLeader.set(status.leader, (reportCountByLeader.get(status.leader) ?? 0) + 1);
   }
-  return [...votes].sort(([, a], [, b]) => b - a)[0]?.[0];
+  return [...reportCountByLeader].sort(([, a], [, b]) => b - a)[0]?.[0];
 }
 
 function toProbeError({ code, message, advice }: EtcdError): ProbeError {

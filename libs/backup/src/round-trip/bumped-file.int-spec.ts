@@ -29,7 +29,7 @@ for (const version of testedEtcdVersions('3.5')) {
       scratch = new ScratchFolder();
       test = await makeTestStore();
       cluster = await EtcdCluster.start({ version });
-      const client = await cluster.client();
+      const client = await cluster.createClient();
       const take = async (name: string, endpoint = cluster.endpoints[0]!): Promise<void> => {
         const file = at(`${name}.db`);
         await run(tools.etcdctl, ['--endpoints', endpoint, 'snapshot', 'save', file]);
@@ -74,7 +74,7 @@ for (const version of testedEtcdVersions('3.5')) {
      */
     async function restoreWithEtcdutl(file: string, flags: readonly string[]) {
       let database: ReturnType<typeof walkBuckets> = [];
-      const restored = await RestoredEtcd.from(tools, async ({ name, dataDir }) => {
+      const restored = await RestoredEtcd.restoreAndStart(tools, async ({ name, dataDir }) => {
         // Use fixed member names and URLs, because they are stored in the database.
         const url = 'http://localhost:2380';
         const where = [

@@ -28,7 +28,7 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
 
   beforeEach(async () => {
     [etcd, test] = await Promise.all([EtcdCluster.start(), makeTestStore()]);
-    writer = await etcd.client();
+    writer = await etcd.createClient();
     warnings = [];
     await writer.put('first', '1');
     first = await backUp({ verifyChangeLog: true });
@@ -53,10 +53,10 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
   ): void {
     const stopping = new AbortController();
     const ended = followCluster({
-      inStore: (work) => work(test.cluster),
+      withStoredCluster: (work) => work(test.cluster),
       connection: { endpoints: etcd.endpoints },
-      backUp: () => backUp({}),
-      extraBases: { take, limitConcurrency, minReplayLimitBytes: LIMIT_BYTES },
+      takeFullSnapshot: () => backUp({}),
+      extraBases: { takeSnapshot: take, limitConcurrency, minReplayLimitBytes: LIMIT_BYTES },
       everyMs: 20,
       signal: stopping.signal,
       warn: (sentence) => warnings.push(sentence),

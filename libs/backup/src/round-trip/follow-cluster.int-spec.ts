@@ -36,7 +36,7 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
 
   beforeEach(async () => {
     [etcd, test] = await Promise.all([EtcdCluster.start(), makeTestStore()]);
-    writer = await etcd.client();
+    writer = await etcd.createClient();
     followers = [];
   });
 
@@ -60,9 +60,9 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
     const stopping = new AbortController();
     const said: string[] = [];
     const ended = followCluster({
-      inStore: (work) => work(test.cluster),
+      withStoredCluster: (work) => work(test.cluster),
       connection: { endpoints: etcd.endpoints },
-      backUp,
+      takeFullSnapshot: backUp,
       everyMs: EVERY,
       signal: stopping.signal,
       note: (sentence) => said.push(sentence),
@@ -119,11 +119,11 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
     const found = (await stretches()).flatMap(({ chunk }) => {
       const place = { store: ring.store, cluster: cluster.id };
       const opened = openChunk(chunk, (epoch) => ring.dataPrivateKey(epoch), place, 'the chunk');
-      const decoded = decodeRowsPayload(opened.index(), opened.values());
+      const decoded = decodeRowsPayload(opened.decryptIndex(), opened.decryptValues());
       return Array.from(
         { length: decoded.count },
         (_, row) =>
-          `${decoded.main(row)}/${decoded.sub(row)} ${Buffer.from(decoded.userKey(row)!).toString()}`,
+          `${decoded.mainRevision(row)}/${decoded.subRevision(row)} ${Buffer.from(decoded.userKey(row)!).toString()}`,
       );
     });
     return [...new Set(found)].sort();
@@ -335,7 +335,7 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
       for (const key of ['a', 'left out', ...later]) await writer.put(key, '');
       await untilReached(await writer.put('last', ''));
       // To the follower this looks like the same cluster with a different write at revision 3.
-      proxy.cut('drop');
+      proxy.interruptNetwork('drop');
       await beginAnew();
       for (const key of ['a', 'a', ...later, 'last', 'a']) await writer.put(key, '');
       await proxy.heal();
@@ -354,7 +354,7 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
 
   it('fails when its key was revoked, or when the base snapshot fails', async () => {
     const error = new Error('no room');
-    await expect(follow({ backUp: () => Promise.reject(error) }).ended).rejects.toBe(error);
+    await expect(follow({ takeFullSnapshot: () => Promise.reject(error) }).ended).rejects.toBe(error);
     await backUp();
     await rotateKeys(test.cluster.store, test.bundle);
     await expect(follow().ended).rejects.toMatchObject({ code: 'key.ended' });

@@ -19,7 +19,7 @@ await describeWith(requireEtcd(), 'continuous backup with an interval of one sec
     const { cluster, ring } = test;
     const connection = { endpoints: etcd.endpoints };
     const backUp = () => backupCluster({ store: cluster.store, ring, cluster: 'prod', connection });
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     await client.put('first', '1');
     const base = await openSnapshot(cluster.store, ring, (await backUp()).id);
     const readReplay = async () =>
@@ -29,9 +29,9 @@ await describeWith(requireEtcd(), 'continuous backup with an interval of one sec
     const stopping = new AbortController();
     const warnings: string[] = [];
     const ended = followCluster({
-      inStore: (work) => work(cluster),
+      withStoredCluster: (work) => work(cluster),
       connection,
-      backUp,
+      takeFullSnapshot: backUp,
       everyMs: 1000,
       hashIntervalMs: 500,
       signal: stopping.signal,
@@ -63,7 +63,7 @@ await describeWith(requireEtcd(), 'continuous backup with an interval of one sec
     const connection = { endpoints: etcd.endpoints };
     const backUp = () =>
       backupCluster({ store: cluster.store, ring, cluster: 'prod', connection, fullEveryMs: 3_600_000 });
-    const client = await etcd.client();
+    const client = await etcd.createClient();
     await client.put('first', '1');
     await backUp();
     for (let revision = 3; revision <= 12; revision++) await client.put(`key ${revision % 5}`, `${revision}`);
@@ -73,9 +73,9 @@ await describeWith(requireEtcd(), 'continuous backup with an interval of one sec
     await client.put('first', '2');
     const stopping = new AbortController();
     const ended = followCluster({
-      inStore: (work) => work(cluster),
+      withStoredCluster: (work) => work(cluster),
       connection,
-      backUp,
+      takeFullSnapshot: backUp,
       everyMs: 200,
       hashIntervalMs: 200,
       signal: stopping.signal,

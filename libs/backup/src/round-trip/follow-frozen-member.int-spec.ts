@@ -38,9 +38,9 @@ await describeWith(requireEtcd(), 'continuous backup of three members', () => {
     const { ring, cluster } = test;
     const stopping = new AbortController();
     const ended = followCluster({
-      inStore: (work) => work(cluster),
+      withStoredCluster: (work) => work(cluster),
       connection: { ...connection, commandTimeoutMs: NEVER_MS, dialTimeoutMs: NEVER_MS },
-      backUp: () => backupCluster({ store: cluster.store, ring, cluster: 'prod', connection }),
+      takeFullSnapshot: () => backupCluster({ store: cluster.store, ring, cluster: 'prod', connection }),
       everyMs: 1000,
       signal: stopping.signal,
       warn: (sentence) => warnings.push(sentence),
@@ -62,7 +62,7 @@ await describeWith(requireEtcd(), 'continuous backup of three members', () => {
 
   /** The key has a new lease, so its segment also waits for the follower's request for the TTL. */
   async function writeAndAwaitSegment(member: EtcdMember): Promise<void> {
-    const writer = await etcd.client(etcd.members.indexOf(member));
+    const writer = await etcd.createClient(etcd.members.indexOf(member));
     const revision = await writer.put('key', 'value', await writer.grantLease(600));
     await pollUntil(async () => (await readSegments()).some(({ to }) => to >= revision));
   }
@@ -108,14 +108,14 @@ await describeWith(requireEtcd(), 'continuous backup of three members', () => {
       const countWatches = () =>
         readMetric(watched, /^grpc_server_started_total\{grpc_method="Watch",.* (\S+)$/m);
       const watches = await countWatches();
-      for (const proxy of proxies) proxy.cut('blackhole');
+      for (const proxy of proxies) proxy.interruptNetwork('blackhole');
       await sleep(3500);
       for (const proxy of proxies) {
-        proxy.slow({ delayMs: 600 });
+        proxy.setLinkSpeed({ delayMs: 600 });
         await proxy.heal();
       }
       await sleep(4000);
-      for (const proxy of proxies) proxy.slow({ delayMs: 0 });
+      for (const proxy of proxies) proxy.setLinkSpeed({ delayMs: 0 });
       await writeAndAwaitSegment(watched);
       expect([await findWatchedMember(), await countWatches(), warnings]).toEqual([watched, watches, []]);
       await stop();

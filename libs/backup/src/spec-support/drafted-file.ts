@@ -28,7 +28,7 @@ export function draftFile(
   sink: ChunkSink,
   options: Partial<MakeDraftOptions> = {},
 ): Promise<MadeDraft> {
-  const idKey = cluster.ring.idKey(cluster.id, cluster.ring.epoch);
+  const idKey = cluster.ring.rowHashKey(cluster.id, cluster.ring.epoch);
   const spool = scratch.openUnlinkedFile(file);
   return storeChunksAndDraftRecord({
     cluster,
@@ -39,8 +39,8 @@ export function draftFile(
     },
     sink,
     facts: FACTS,
-    prove: () => Promise.resolve(buildUnverifiedVerdict('there is no cluster', [])),
-    opaqueVerdict: (reason) => buildUnverifiedVerdict(reason, []),
+    verifyRows: () => Promise.resolve(buildUnverifiedVerdict('there is no cluster', [])),
+    buildOpaqueVerdict: (reason) => buildUnverifiedVerdict(reason, []),
     warnings: [],
     attachments: [],
     spoolFolder: scratch.folder,

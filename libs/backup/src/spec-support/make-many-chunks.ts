@@ -18,7 +18,7 @@ const BLOCKS = 128;
 
 setFlagsFromString('--external-memory-accounted-in-global-limit');
 const ring = createOwnerRing(createMasterBundle());
-const target = buildEncryptionTarget({ ring, id: ring.clusterIdOf('prod') }, 1);
+const target = buildEncryptionTarget({ ring, id: ring.getClusterId('prod') }, 1);
 const secret = { key: new Uint8Array(32), aad: new Uint8Array(8) };
 const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-chunks-'));
 const spool = path.join(folder, 'spool');
@@ -38,7 +38,7 @@ const chunk = {
   level: 1,
 };
 for (let left = Number(process.argv[2]); left > 0; left--) {
-  const bytes = await threads.packChunk({ chunk, ...secret });
+  const bytes = await threads.packChunkForStaging({ chunk, ...secret });
   await threads.encryptPackedChunk({ bytes, target, level: 1, ...secret });
 }
 await threads.close();

@@ -63,7 +63,7 @@ export async function storeWrites(
     parent: parent?.rowChunks ?? [],
     parentTables: parent?.tables ?? [],
     sink,
-    jobOf: ({ rows, locations }) => ({
+    buildChunkJob: ({ rows, locations }) => ({
       kind: 'rows',
       spool,
       locations: locations.slice(0, rows.count),
@@ -75,7 +75,9 @@ export async function storeWrites(
     }),
     warn: (warning) => warnings.push(warning),
   });
-  const written = result.sections.map((section) => toTableSection(section, sink.storedOf(section.sequence)!));
+  const written = result.sections.map((section) =>
+    toTableSection(section, sink.findStoredChunk(section.sequence)!),
+  );
   const added = [
     ...[...result.tabled, ...written].map(({ objectSize }) => objectSize),
     ...result.tables.values(),
@@ -119,8 +121,8 @@ export async function readStoredRows(
         });
         opened.set(digest, (decoded = decodeRowsPayload(plain.index, plain.values)));
       }
-      const out = Buffer.allocUnsafe(decoded.size(index[i]!));
-      decoded.write(index[i]!, out, 0);
+      const out = Buffer.allocUnsafe(decoded.boltRowSize(index[i]!));
+      decoded.writeBoltRow(index[i]!, out, 0);
       rows.push(out);
     }
   }

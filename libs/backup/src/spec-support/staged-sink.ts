@@ -49,7 +49,7 @@ export function createStagingSink(
     storedOf: (sequence) => results.get(sequence),
     async put(chunk) {
       const sequence = next++;
-      waiting.set(sequence, await threads.packChunk({ chunk, key, aad: aad(sequence) }));
+      waiting.set(sequence, await threads.packChunkForStaging({ chunk, key, aad: aad(sequence) }));
       const stored = Promise.withResolvers<StoredChunk>();
       news.set(sequence, stored);
       await onWaiting?.(sink, sequence);

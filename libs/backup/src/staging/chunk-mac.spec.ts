@@ -10,7 +10,7 @@ import { verifyChunkMac, computeChunkMac, type ChunkOwner, type ChunkPlace } fro
 
 const bundle = createMasterBundle();
 const ring = createOwnerRing(bundle);
-const owner: ChunkOwner = { ring, id: ring.clusterIdOf('prod'), epoch: 1 };
+const owner: ChunkOwner = { ring, id: ring.getClusterId('prod'), epoch: 1 };
 const place: ChunkPlace = { backup: 'b', attempt: 'a', sequence: 3 };
 const stored = { digest: 'ab'.repeat(32), size: 1000 };
 const mac = computeChunkMac(owner, place, stored);
@@ -35,7 +35,7 @@ describe('the MAC of a stored chunk', () => {
     ['another place', {}, { sequence: 4 }, {}],
     ['another object', {}, {}, { digest: 'ac'.repeat(32) }],
     ['another size', {}, {}, { size: 1001 }],
-    ['another cluster', { id: ring.clusterIdOf('test') }, {}, {}],
+    ['another cluster', { id: ring.getClusterId('test') }, {}, {}],
     ['another key epoch', { ring: createOwnerRing(addEpoch(bundle)), epoch: 2 }, {}, {}],
     ['another store', { ring: createOwnerRing(createMasterBundle()) }, {}, {}],
     ['fields that concatenate to the same text', {}, { backup: 'b","a', attempt: '' }, {}],

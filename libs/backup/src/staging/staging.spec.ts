@@ -19,7 +19,7 @@ import {
 
 const bundle = createMasterBundle();
 const owner = createOwnerRing(bundle);
-const prod = owner.clusterIdOf('prod');
+const prod = owner.getClusterId('prod');
 const place: StagingPlace = { backup: 'b', attempt: 'a', sequence: 3, kind: 'chunk' };
 
 describe('the staging key', () => {
@@ -39,8 +39,8 @@ describe('the staging key', () => {
     const other = createOwnerRing(createMasterBundle());
     const keys = [
       deriveStagingKey(owner, prod),
-      deriveStagingKey(owner, owner.clusterIdOf('test')),
-      deriveStagingKey(other, other.clusterIdOf('prod')),
+      deriveStagingKey(owner, owner.getClusterId('test')),
+      deriveStagingKey(other, other.getClusterId('prod')),
       deriveStagingKey(rotated, prod),
     ].map((key) => Buffer.from(key).toString('hex'));
     expect(new Set(keys).size).toBe(4);
@@ -114,7 +114,7 @@ describe('staged bytes', () => {
 
   it('cannot be decrypted with the key of another cluster', () => {
     const sealed = encryptStaged(key, aad, [Buffer.from('some rows')]);
-    const other = deriveStagingKey(owner, owner.clusterIdOf('test'));
+    const other = deriveStagingKey(owner, owner.getClusterId('test'));
     expect(() => decryptStaged(other, aad, sealed)).toThrow(SnapshotOperationError);
   });
 });

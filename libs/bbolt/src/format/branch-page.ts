@@ -22,8 +22,8 @@ export function parseBranchPage(bytes: Uint8Array, expectedId: number): BranchPa
   const header = readPageHeader(bytes, 0);
   requirePageIdAndType(header, BRANCH_PAGE, expectedId);
   const { id: pageId, count } = header;
-  let end = PAGE_HEADER_BYTES + count * BRANCH_ELEMENT_BYTES;
-  if (count === 0 || end > bytes.length) {
+  let usedEndOffset = PAGE_HEADER_BYTES + count * BRANCH_ELEMENT_BYTES;
+  if (count === 0 || usedEndOffset > bytes.length) {
     throw damagedFileError('bbolt.page-count', `Branch page ${pageId} cannot have ${count} children.`, {
       page: pageId,
       count,
@@ -31,39 +31,39 @@ export function parseBranchPage(bytes: Uint8Array, expectedId: number): BranchPa
   }
   const copy = new Uint8Array(bytes);
   const view = toDataView(copy);
-  const ids: number[] = [];
+  const childPageIds: number[] = [];
   const keys: Uint8Array[] = [];
   let previousKeyStart = 0;
   for (
-    let child = 0, elementOffset = PAGE_HEADER_BYTES;
-    child < count;
-    child++, elementOffset += BRANCH_ELEMENT_BYTES
+    let childIndex = 0, elementOffset = PAGE_HEADER_BYTES;
+    childIndex < count;
+    childIndex++, elementOffset += BRANCH_ELEMENT_BYTES
   ) {
     const keyStart = elementOffset + view.getUint32(elementOffset, true);
-    const keyBytes = view.getUint32(elementOffset + 4, true);
-    const keyEnd = keyStart + keyBytes;
-    if (keyStart !== end || keyBytes === 0 || keyBytes > MAX_KEY_BYTES || keyEnd > copy.length) {
+    const keyLength = view.getUint32(elementOffset + 4, true);
+    const keyEnd = keyStart + keyLength;
+    if (keyStart !== usedEndOffset || keyLength === 0 || keyLength > MAX_KEY_BYTES || keyEnd > copy.length) {
       throw damagedFileError(
         'bbolt.element',
-        `Child ${child} of branch page ${pageId} has an invalid offset or size.`,
+        `Child ${childIndex} of branch page ${pageId} has an invalid offset or size.`,
         {
           page: pageId,
-          child,
+          child: childIndex,
         },
       );
     }
-    if (child > 0 && compareRanges(copy, previousKeyStart, end, copy, keyStart, keyEnd) >= 0) {
+    if (childIndex > 0 && compareRanges(copy, previousKeyStart, usedEndOffset, copy, keyStart, keyEnd) >= 0) {
       throw damagedFileError(
         'bbolt.key-order',
         `The keys on branch page ${pageId} are not in ascending order.`,
-        { page: pageId, child },
+        { page: pageId, child: childIndex },
       );
     }
-    ids.push(readU64(view, elementOffset + 8));
+    childPageIds.push(readU64(view, elementOffset + 8));
     keys.push(copy.subarray(keyStart, keyEnd));
     previousKeyStart = keyStart;
-    end = keyEnd;
+    usedEndOffset = keyEnd;
   }
-  requireLastPageUsed(header, copy.length, end, false);
-  return { ids, keys };
+  requireLastPageUsed(header, copy.length, usedEndOffset, false);
+  return { ids: childPageIds, keys };
 }

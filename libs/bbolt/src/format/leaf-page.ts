@@ -35,8 +35,8 @@ export class LeafPage {
     const header = readPageHeader(bytes, 0);
     requirePageIdAndType(header, LEAF_PAGE, expectedId);
     const { count } = header;
-    let end = PAGE_HEADER_BYTES + count * LEAF_ELEMENT_BYTES;
-    if (end > bytes.length) {
+    let usedEndOffset = PAGE_HEADER_BYTES + count * LEAF_ELEMENT_BYTES;
+    if (usedEndOffset > bytes.length) {
       throw damagedFileError('bbolt.page-count', `Page ${header.id} is too short for its ${count} rows.`, {
         page: header.id,
       });
@@ -51,12 +51,12 @@ export class LeafPage {
       row++, elementOffset += LEAF_ELEMENT_BYTES
     ) {
       const keyOffset = elementOffset + view.getUint32(elementOffset + 4, true);
-      const keyBytes = view.getUint32(elementOffset + 8, true);
-      const keyEnd = keyOffset + keyBytes;
-      if (keyOffset !== end || keyBytes === 0 || keyBytes > MAX_KEY_BYTES)
+      const keyLength = view.getUint32(elementOffset + 8, true);
+      const keyEnd = keyOffset + keyLength;
+      if (keyOffset !== usedEndOffset || keyLength === 0 || keyLength > MAX_KEY_BYTES)
         throw invalidRowError(header.id, row);
-      end = keyEnd + view.getUint32(elementOffset + 12, true);
-      if (end > bytes.length) throw invalidRowError(header.id, row);
+      usedEndOffset = keyEnd + view.getUint32(elementOffset + 12, true);
+      if (usedEndOffset > bytes.length) throw invalidRowError(header.id, row);
       if (row > 0 && compareRanges(bytes, previousKeyOffset, previousKeyEnd, bytes, keyOffset, keyEnd) >= 0) {
         throw damagedFileError(
           'bbolt.key-order',
@@ -76,7 +76,7 @@ export class LeafPage {
         page: header.id,
       });
     }
-    requireLastPageUsed(header, bytes.length, end, expectedId === undefined);
+    requireLastPageUsed(header, bytes.length, usedEndOffset, expectedId === undefined);
     return new LeafPage(bytes, count, combinedFlags !== 0, view);
   }
 

@@ -60,8 +60,8 @@ export function openBucket(
     throw damagedFileError('bbolt.bucket', 'A bucket entry is too short.', { bytes: bytes.length });
   }
   const view = toDataView(bytes);
-  const root = readU64(view, 0);
-  const isInline = root === 0;
+  const rootPageId = readU64(view, 0);
+  const isInline = rootPageId === 0;
   // bbolt stores a bucket inline only if it is smaller than a quarter of a page.
   if (isInline ? bytes.length > reader.pageSize : bytes.length !== BUCKET_HEADER_BYTES) {
     throw damagedFileError('bbolt.bucket', 'A bucket entry has an invalid length.', {
@@ -70,14 +70,14 @@ export function openBucket(
   }
   const leaves = isInline
     ? (): Iterable<BoltLeaf> => [parseInlineLeaf(bytes, entry.position)]
-    : (knownLeaf?: KnownLeaf) => iterateBucketLeaves(reader, claims, treeNumber, root, knownLeaf);
+    : (knownLeaf?: KnownLeaf) => iterateBucketLeaves(reader, claims, treeNumber, rootPageId, knownLeaf);
   return {
     name: new Uint8Array(name),
     sequence: view.getBigUint64(8, true),
-    root,
+    root: rootPageId,
     inline: isInline,
     lastKey() {
-      if (!isInline) return findLastKey(reader, root);
+      if (!isInline) return findLastKey(reader, rootPageId);
       const { page } = parseInlineLeaf(bytes, entry.position);
       return page!.count === 0 ? undefined : new Uint8Array(page!.key(page!.count - 1));
     },
@@ -97,10 +97,10 @@ function* iterateBucketLeaves(
   reader: PageReader,
   claims: PageClaims,
   treeNumber: number,
-  root: number,
+  rootPageId: number,
   knownLeaf: KnownLeaf | undefined,
 ): Generator<BoltLeaf, void, undefined> {
-  for (const leaf of walkLeaves(reader, claims.startWalk(treeNumber), root, knownLeaf)) {
+  for (const leaf of walkLeaves(reader, claims.startWalk(treeNumber), rootPageId, knownLeaf)) {
     if (leaf.page !== undefined) requireNoNestedBuckets(leaf.page, leaf.id);
     yield leaf;
   }
@@ -133,11 +133,11 @@ function requireNoNestedBuckets(page: LeafPage, id: number): void {
 }
 
 /**
- * Finds the highest key below `root` by following the right edge of the tree. Returns undefined for an empty
+ * Finds the highest key below `rootPageId` by following the right edge of the tree. Returns undefined for an empty
  * tree.
  */
-function findLastKey(reader: PageReader, root: number): Uint8Array | undefined {
-  let id = root;
+function findLastKey(reader: PageReader, rootPageId: number): Uint8Array | undefined {
+  let id = rootPageId;
   for (let depth = 0; depth <= MAX_DEPTH; depth++) {
     const { kind, overflow } = reader.readPageExtent(id);
     const bytes = reader.read(id, overflow);
@@ -147,7 +147,11 @@ function findLastKey(reader: PageReader, root: number): Uint8Array | undefined {
     }
     id = parseBranchPage(bytes, id).ids.at(-1)!;
   }
-  throw damagedFileError('bbolt.depth', `The tree below page ${root} is deeper than ${MAX_DEPTH} branches.`, {
-    root,
-  });
+  throw damagedFileError(
+    'bbolt.depth',
+    `The tree below page ${rootPageId} is deeper than ${MAX_DEPTH} branches.`,
+    {
+      root: rootPageId,
+    },
+  );
 }

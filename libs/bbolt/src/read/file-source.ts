@@ -33,30 +33,30 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
   let readAheadBlocks = 1;
   let joinedBytes = new Uint8Array(0);
 
-  /** Returns the slot of `block` in the ring, and reads the block first if it is not cached. */
-  function loadBlock(block: number): number {
-    const cachedSlot = slotByBlock.get(block);
+  /** Returns the slot of `blockIndex` in the ring, and reads the block first if it is not cached. */
+  function loadBlock(blockIndex: number): number {
+    const cachedSlot = slotByBlock.get(blockIndex);
     if (cachedSlot !== undefined) return cachedSlot;
-    readAheadBlocks = block === nextBlock ? Math.min(readAheadBlocks * 2, maxReadAheadBlocks) : 1;
+    readAheadBlocks = blockIndex === nextBlock ? Math.min(readAheadBlocks * 2, maxReadAheadBlocks) : 1;
     if (nextSlot + readAheadBlocks > slotCount) nextSlot = 0;
     const firstSlot = nextSlot;
-    const start = block * BLOCK;
+    const start = blockIndex * BLOCK;
     const length = Math.min(readAheadBlocks * BLOCK, size - start);
     const filledSlots = Math.ceil(length / BLOCK);
     for (let slot = firstSlot; slot < firstSlot + filledSlots; slot++) evictSlot(slot);
     readFully(fd, ringBuffer, firstSlot * BLOCK, length, start, size);
     for (let i = 0; i < filledSlots; i++) {
-      slotByBlock.set(block + i, firstSlot + i);
-      blockBySlot[firstSlot + i] = block + i;
+      slotByBlock.set(blockIndex + i, firstSlot + i);
+      blockBySlot[firstSlot + i] = blockIndex + i;
     }
     nextSlot = firstSlot + filledSlots;
-    nextBlock = block + filledSlots;
+    nextBlock = blockIndex + filledSlots;
     return firstSlot;
   }
 
   function evictSlot(slot: number): void {
-    const block = blockBySlot[slot]!;
-    if (slotByBlock.get(block) === slot) slotByBlock.delete(block);
+    const blockIndex = blockBySlot[slot]!;
+    if (slotByBlock.get(blockIndex) === slot) slotByBlock.delete(blockIndex);
     blockBySlot[slot] = NONE;
   }
 
@@ -71,8 +71,8 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
     const firstBlock = Math.floor(position / BLOCK);
     const lastBlock = Math.floor((position + length - 1) / BLOCK);
     let isContiguous = true;
-    for (let block = firstBlock + 1; block <= lastBlock && isContiguous; block++) {
-      isContiguous = slotByBlock.get(block) === firstSlot + block - firstBlock;
+    for (let blockIndex = firstBlock + 1; blockIndex <= lastBlock && isContiguous; blockIndex++) {
+      isContiguous = slotByBlock.get(blockIndex) === firstSlot + blockIndex - firstBlock;
     }
     if (isContiguous) {
       const start = firstSlot * BLOCK + (position - firstBlock * BLOCK);
@@ -80,10 +80,10 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
     }
     if (joinedBytes.length < length) joinedBytes = new Uint8Array(length);
     for (let bytesDone = 0; bytesDone < length;) {
-      const block = Math.floor((position + bytesDone) / BLOCK);
-      const offsetInBlock = position + bytesDone - block * BLOCK;
+      const blockIndex = Math.floor((position + bytesDone) / BLOCK);
+      const offsetInBlock = position + bytesDone - blockIndex * BLOCK;
       const partLength = Math.min(BLOCK - offsetInBlock, length - bytesDone);
-      const start = loadBlock(block) * BLOCK + offsetInBlock;
+      const start = loadBlock(blockIndex) * BLOCK + offsetInBlock;
       joinedBytes.set(ringBuffer.subarray(start, start + partLength), bytesDone);
       bytesDone += partLength;
     }
@@ -96,9 +96,9 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
       requireRangeInFile(position, length, size);
       if (length === 0) return ringBuffer.subarray(0, 0);
       if (length > (slotCount * BLOCK) / 4) return readUncached(position, length);
-      const block = Math.floor(position / BLOCK);
-      const slot = loadBlock(block);
-      const offsetInBlock = position - block * BLOCK;
+      const blockIndex = Math.floor(position / BLOCK);
+      const slot = loadBlock(blockIndex);
+      const offsetInBlock = position - blockIndex * BLOCK;
       if (offsetInBlock + length > BLOCK) return readAcrossBlocks(position, length, slot);
       const start = slot * BLOCK + offsetInBlock;
       return ringBuffer.subarray(start, start + length);

@@ -15,30 +15,36 @@ export class PageClaims {
   private readonly owners = new Map<number, Uint32Array>();
 
   /**
-   * Starts a walk. `tree` is 1 for the tree of top-level buckets. The buckets are numbered from 2, in name
+   * Starts a walk. `treeNumber` is 1 for the tree of top-level buckets. The buckets are numbered from 2, in name
    * order.
    */
-  startWalk(tree: number): PageWalk {
+  startWalk(treeNumber: number): PageWalk {
     const visitedPageBitmaps = new Map<number, Uint8Array>();
     return {
       claim: (id, overflow) => {
-        for (let page = id; page <= id + overflow; page++) {
-          if (!tryMarkPageVisited(visitedPageBitmaps, page) || !this.claimPage(page, tree)) {
-            throw damagedFileError('bbolt.page-twice', `Page ${page} is referenced twice.`, { page, by: id });
+        for (let pageId = id; pageId <= id + overflow; pageId++) {
+          if (
+            !tryMarkPageVisited(visitedPageBitmaps, pageId) ||
+            !this.tryClaimPageForTree(pageId, treeNumber)
+          ) {
+            throw damagedFileError('bbolt.page-twice', `Page ${pageId} is referenced twice.`, {
+              page: pageId,
+              by: id,
+            });
           }
         }
       },
     };
   }
 
-  private claimPage(page: number, tree: number): boolean {
-    const chunkIndex = Math.floor(page / CHUNK);
+  private tryClaimPageForTree(pageId: number, treeNumber: number): boolean {
+    const chunkIndex = Math.floor(pageId / CHUNK);
     let chunk = this.owners.get(chunkIndex);
     if (chunk === undefined) this.owners.set(chunkIndex, (chunk = new Uint32Array(CHUNK)));
-    const indexInChunk = page & IN_CHUNK;
-    const owner = chunk[indexInChunk]!;
-    if (owner !== 0) return owner === tree;
-    chunk[indexInChunk] = tree;
+    const indexInChunk = pageId & IN_CHUNK;
+    const ownerTreeNumber = chunk[indexInChunk]!;
+    if (ownerTreeNumber !== 0) return ownerTreeNumber === treeNumber;
+    chunk[indexInChunk] = treeNumber;
     return true;
   }
 }
@@ -48,11 +54,11 @@ export interface PageWalk {
   claim(id: number, overflow: number): void;
 }
 
-function tryMarkPageVisited(visitedPageBitmaps: Map<number, Uint8Array>, page: number): boolean {
-  const chunkIndex = Math.floor(page / CHUNK);
+function tryMarkPageVisited(visitedPageBitmaps: Map<number, Uint8Array>, pageId: number): boolean {
+  const chunkIndex = Math.floor(pageId / CHUNK);
   let chunk = visitedPageBitmaps.get(chunkIndex);
   if (chunk === undefined) visitedPageBitmaps.set(chunkIndex, (chunk = new Uint8Array(CHUNK / 8)));
-  const indexInChunk = page & IN_CHUNK;
+  const indexInChunk = pageId & IN_CHUNK;
   const bit = 1 << (indexInChunk & 7);
   if ((chunk[indexInChunk >> 3]! & bit) !== 0) return false;
   chunk[indexInChunk >> 3]! |= bit;

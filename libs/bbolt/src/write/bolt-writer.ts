@@ -18,7 +18,7 @@ import { outOfOrderError } from './write-checks.ts';
 export class BoltWriter {
   private readonly plan: BoltPlan;
   private readonly output: PageOutput;
-  private started = 0;
+  private startedBucketCount = 0;
   private tree: TreeWriter | undefined;
 
   /** Errors from `sink` propagate to the caller, and the writer cannot be used afterwards. */
@@ -33,7 +33,7 @@ export class BoltWriter {
   startBucket(name: Uint8Array): void {
     this.tree?.finish();
     this.tree = undefined;
-    const plannedBucket = this.plan.buckets[this.started++];
+    const plannedBucket = this.plan.buckets[this.startedBucketCount++];
     if (plannedBucket === undefined || compareBytes(plannedBucket.name, name) !== 0)
       throw planMismatchError();
     this.tree = new TreeWriter(this.plan.pageSize, plannedBucket, this.output);
@@ -82,12 +82,12 @@ export class BoltWriter {
 
   private writeRootBucket(): void {
     const tree = new TreeWriter(this.plan.pageSize, this.plan.top, this.output);
-    const entry = new Uint8Array(BUCKET_HEADER_BYTES);
-    const view = toDataView(entry);
+    const bucketHeader = new Uint8Array(BUCKET_HEADER_BYTES);
+    const view = toDataView(bucketHeader);
     for (const { name, root, sequence } of this.plan.buckets) {
       writeU64(view, 0, root);
       view.setBigUint64(8, sequence, true);
-      tree.writeRow(name, entry, BUCKET_ELEMENT);
+      tree.writeRow(name, bucketHeader, BUCKET_ELEMENT);
     }
     tree.finish();
   }

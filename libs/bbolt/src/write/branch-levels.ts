@@ -51,7 +51,7 @@ export class BranchLevels {
    * Places the unfinished branches and returns the id of the root. If there is only one leaf, that leaf is
    * the root.
    */
-  finish(): number {
+  finishAndGetRootPageId(): number {
     for (let depth = 0; ; depth++) {
       const level = this.levels[depth]!;
       const isTop = depth === this.levels.length - 1;

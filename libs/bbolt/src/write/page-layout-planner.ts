@@ -109,7 +109,7 @@ export class BoltPlanner {
 /** Plans one tree as if it began at page 0. */
 class TreePlanner implements PackedPages {
   private leafRows = new Uint16Array(16);
-  private leaves = 0;
+  private leafCount = 0;
   private readonly packer: TreePacker;
 
   constructor(pageSize: number) {
@@ -117,16 +117,16 @@ class TreePlanner implements PackedPages {
   }
 
   addRow(keyBytes: number, valueBytes: number): void {
-    this.packer.add(keyBytes, valueBytes);
+    this.packer.placeRow(keyBytes, valueBytes);
   }
 
   onLeafClosed(rows: number): void {
-    if (this.leaves === this.leafRows.length) {
-      const grownRows = new Uint16Array(this.leaves * 2);
-      grownRows.set(this.leafRows);
-      this.leafRows = grownRows;
+    if (this.leafCount === this.leafRows.length) {
+      const grownLeafRowCounts = new Uint16Array(this.leafCount * 2);
+      grownLeafRowCounts.set(this.leafRows);
+      this.leafRows = grownLeafRowCounts;
     }
-    this.leafRows[this.leaves++] = rows;
+    this.leafRows[this.leafCount++] = rows;
   }
 
   onBranchClosed(): void {
@@ -134,9 +134,16 @@ class TreePlanner implements PackedPages {
   }
 
   finish(): PlannedTree {
-    const root = this.packer.finish();
+    const rootPageId = this.packer.finishAndGetRootPageId();
     const { nextPage: endPage, rows, fingerprint } = this.packer;
-    return { firstPage: 0, endPage, root, rows, fingerprint, leafRows: this.leafRows.slice(0, this.leaves) };
+    return {
+      firstPage: 0,
+      endPage,
+      root: rootPageId,
+      rows,
+      fingerprint,
+      leafRows: this.leafRows.slice(0, this.leafCount),
+    };
   }
 }
 

@@ -51,7 +51,7 @@ export class PageOutput {
   /** Appends bytes of any length, across batches if necessary. */
   append(bytes: Uint8Array): void {
     for (let bytesDone = 0; bytesDone < bytes.length;) {
-      const partLength = Math.min(bytes.length - bytesDone, this.freeBytes());
+      const partLength = Math.min(bytes.length - bytesDone, this.flushIfFullAndGetFreeBytes());
       this.buffer.set(bytes.subarray(bytesDone, bytesDone + partLength), this.reserve(partLength));
       bytesDone += partLength;
     }
@@ -59,7 +59,7 @@ export class PageOutput {
 
   writeZeros(length: number): void {
     for (let bytesLeft = length; bytesLeft > 0;) {
-      const partLength = Math.min(bytesLeft, this.freeBytes());
+      const partLength = Math.min(bytesLeft, this.flushIfFullAndGetFreeBytes());
       const start = this.reserve(partLength);
       this.buffer.fill(0, start, start + partLength);
       bytesLeft -= partLength;
@@ -80,7 +80,7 @@ export class PageOutput {
     this.view = toDataView(this.buffer);
   }
 
-  private freeBytes(): number {
+  private flushIfFullAndGetFreeBytes(): number {
     if (this.usedBytes === BATCH_BYTES) this.flush();
     return BATCH_BYTES - this.usedBytes;
   }

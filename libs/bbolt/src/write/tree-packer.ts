@@ -56,12 +56,12 @@ export class TreePacker {
   }
 
   /** Places the next row. Returns true if the row starts a new leaf. */
-  add(keyBytes: number, valueBytes: number): boolean {
+  placeRow(keyBytes: number, valueBytes: number): boolean {
     this.rows++;
     this.fingerprint = mixSizeIntoHash(mixSizeIntoHash(this.fingerprint, keyBytes), valueBytes);
     const bytes = LEAF_ELEMENT_BYTES + keyBytes + valueBytes;
     if (this.leafRows > 0) {
-      if (this.makeSpaceInLeaf(bytes)) {
+      if (this.tryMakeSpaceInLeaf(bytes)) {
         this.leafBytes += bytes;
         this.leafRows++;
         return false;
@@ -77,7 +77,7 @@ export class TreePacker {
    * Records the key of a row for which `add` returned true. The parent branch needs it later, so the caller
    * must pass a copy.
    */
-  keepFirstKey(key: Uint8Array): void {
+  setFirstKeyOfLeaf(key: Uint8Array): void {
     this.firstKey = key;
   }
 
@@ -85,22 +85,23 @@ export class TreePacker {
    * Places the unfinished branches and returns the id of the root. A tree without rows consists of one empty
    * leaf.
    */
-  finish(): number {
+  finishAndGetRootPageId(): number {
     if (this.rows === 0) this.openLeaf(PAGE_HEADER_BYTES, 0);
     this.closeLeaf();
-    return this.branches.finish();
+    return this.branches.finishAndGetRootPageId();
   }
 
-  private makeSpaceInLeaf(rowBytes: number): boolean {
+  private tryMakeSpaceInLeaf(rowBytes: number): boolean {
     const bytes = this.leafBytes + rowBytes;
     if (bytes <= this.leafCapacity) return true;
     if (bytes > SHARED_LEAF_BYTES) return false;
-    const pages = Math.ceil(bytes / this.pageSize);
-    const savedPages = Math.ceil((PAGE_HEADER_BYTES + rowBytes) / this.pageSize) - (pages - this.leafPages);
+    const neededPageCount = Math.ceil(bytes / this.pageSize);
+    const savedPages =
+      Math.ceil((PAGE_HEADER_BYTES + rowBytes) / this.pageSize) - (neededPageCount - this.leafPages);
     const bytesLeft = this.leafCapacity - this.leafBytes;
     if (savedPages < 0 || (savedPages === 0 && bytesLeft * TOLERATED_WASTE <= this.pageSize)) return false;
-    this.leafPages = pages;
-    this.leafCapacity = pages * this.pageSize;
+    this.leafPages = neededPageCount;
+    this.leafCapacity = neededPageCount * this.pageSize;
     return true;
   }
 

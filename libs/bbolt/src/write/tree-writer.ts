@@ -30,9 +30,9 @@ export class TreeWriter implements PackedPages {
    * Offsets into the output buffer: the start of the leaf, its next element, its next key, and the end of its
    * reserved space.
    */
-  private leafAt = 0;
-  private elementAt = 0;
-  private dataAt = 0;
+  private leafOffset = 0;
+  private nextElementOffset = 0;
+  private nextKeyOffset = 0;
   private leafEnd = 0;
   /**
    * False while a row is being written, and after writing it has failed. The space reserved for that row then
@@ -60,42 +60,47 @@ export class TreeWriter implements PackedPages {
     const { packer } = this;
     if (keyBytes > MAX_KEY_BYTES) throw planMismatchError();
     this.isConsistent = false;
-    const isFirstRowOfLeaf = packer.add(keyBytes, valueBytes);
+    const isFirstRowOfLeaf = packer.placeRow(keyBytes, valueBytes);
     if (isFirstRowOfLeaf) {
       if (packer.leafPages * this.pageSize > BATCH_BYTES) {
         const row = new Uint8Array(keyBytes + valueBytes);
         write(row, 0);
-        this.checkKeyOrder(row, 0, keyBytes, isFirstRowOfLeaf);
-        this.writeLongLeaf(row.subarray(0, keyBytes), row.subarray(keyBytes), flags);
+        this.checkOrderAndRememberKey(row, 0, keyBytes, isFirstRowOfLeaf);
+        this.writeOversizedLeaf(row.subarray(0, keyBytes), row.subarray(keyBytes), flags);
         this.isConsistent = true;
         return;
       }
       this.openLeaf(Math.max(packer.leafPages * this.pageSize, SHARED_LEAF_BYTES));
     }
-    const { elementAt, dataAt } = this;
-    const end = dataAt + keyBytes + valueBytes;
+    const { nextElementOffset, nextKeyOffset } = this;
+    const end = nextKeyOffset + keyBytes + valueBytes;
     if (end > this.leafEnd) throw planMismatchError();
     const { buffer, view } = this.output;
-    view.setUint32(elementAt, flags, true);
-    view.setUint32(elementAt + 4, dataAt - elementAt, true);
-    view.setUint32(elementAt + 8, keyBytes, true);
-    view.setUint32(elementAt + 12, valueBytes, true);
-    write(buffer, dataAt);
-    this.checkKeyOrder(buffer, dataAt, keyBytes, isFirstRowOfLeaf);
-    this.elementAt = elementAt + LEAF_ELEMENT_BYTES;
-    this.dataAt = end;
+    view.setUint32(nextElementOffset, flags, true);
+    view.setUint32(nextElementOffset + 4, nextKeyOffset - nextElementOffset, true);
+    view.setUint32(nextElementOffset + 8, keyBytes, true);
+    view.setUint32(nextElementOffset + 12, valueBytes, true);
+    write(buffer, nextKeyOffset);
+    this.checkOrderAndRememberKey(buffer, nextKeyOffset, keyBytes, isFirstRowOfLeaf);
+    this.nextElementOffset = nextElementOffset + LEAF_ELEMENT_BYTES;
+    this.nextKeyOffset = end;
     this.isConsistent = true;
   }
 
   /** Checks that the key sorts after the previous key, and remembers it. */
-  private checkKeyOrder(bytes: Uint8Array, at: number, keyBytes: number, isFirstRowOfLeaf: boolean): void {
+  private checkOrderAndRememberKey(
+    bytes: Uint8Array,
+    at: number,
+    keyBytes: number,
+    isFirstRowOfLeaf: boolean,
+  ): void {
     const { lastKey } = this;
     if (this.packer.rows > 1 && compareRanges(lastKey, 0, this.lastKeyBytes, bytes, at, at + keyBytes) >= 0) {
       throw outOfOrderError('The key of a row does not sort after the previous key.');
     }
     for (let i = 0; i < keyBytes; i++) lastKey[i] = bytes[at + i]!;
     this.lastKeyBytes = keyBytes;
-    if (isFirstRowOfLeaf) this.packer.keepFirstKey(lastKey.slice(0, keyBytes));
+    if (isFirstRowOfLeaf) this.packer.setFirstKeyOfLeaf(lastKey.slice(0, keyBytes));
   }
 
   /** @throws BoltError `bbolt.plan-mismatch` */
@@ -103,11 +108,11 @@ export class TreeWriter implements PackedPages {
     const { packer, plan } = this;
     if (!this.isConsistent) throw planMismatchError();
     if (packer.rows === 0) this.openLeaf(this.pageSize);
-    const root = packer.finish();
+    const rootPageId = packer.finishAndGetRootPageId();
     // Different rows can have the same fingerprint by chance, so also compare the page layout, on which the
     // file depends.
     if (
-      root !== plan.root ||
+      rootPageId !== plan.root ||
       packer.nextPage !== plan.endPage ||
       packer.rows !== plan.rows ||
       packer.fingerprint !== plan.fingerprint
@@ -120,15 +125,15 @@ export class TreeWriter implements PackedPages {
     if (this.plan.leafRows[this.leaf] !== rows) throw planMismatchError();
     this.leaf++;
     if (this.leafEnd === 0) return;
-    const { output, packer, leafAt } = this;
-    const end = leafAt + packer.leafPages * this.pageSize;
-    writeHeader(output.view, leafAt, {
+    const { output, packer, leafOffset } = this;
+    const end = leafOffset + packer.leafPages * this.pageSize;
+    writeHeader(output.view, leafOffset, {
       id: packer.leafId,
       flags: LEAF_PAGE,
       count: rows,
       pages: packer.leafPages,
     });
-    output.buffer.fill(0, this.dataAt, end);
+    output.buffer.fill(0, this.nextKeyOffset, end);
     output.unreserve(this.leafEnd - end);
   }
 
@@ -139,15 +144,15 @@ export class TreeWriter implements PackedPages {
     page.fill(0);
     const view = toDataView(page);
     writeHeader(view, 0, { id, flags: BRANCH_PAGE, count: children.length, pages });
-    let elementAt = PAGE_HEADER_BYTES;
-    let keyAt = PAGE_HEADER_BYTES + children.length * BRANCH_ELEMENT_BYTES;
+    let elementOffset = PAGE_HEADER_BYTES;
+    let keyOffset = PAGE_HEADER_BYTES + children.length * BRANCH_ELEMENT_BYTES;
     for (const { id: childId, key } of children) {
-      view.setUint32(elementAt, keyAt - elementAt, true);
-      view.setUint32(elementAt + 4, key!.length, true);
-      writeU64(view, elementAt + 8, childId);
-      page.set(key!, keyAt);
-      elementAt += BRANCH_ELEMENT_BYTES;
-      keyAt += key!.length;
+      view.setUint32(elementOffset, keyOffset - elementOffset, true);
+      view.setUint32(elementOffset + 4, key!.length, true);
+      writeU64(view, elementOffset + 8, childId);
+      page.set(key!, keyOffset);
+      elementOffset += BRANCH_ELEMENT_BYTES;
+      keyOffset += key!.length;
     }
   }
 
@@ -158,29 +163,31 @@ export class TreeWriter implements PackedPages {
   private openLeaf(bytes: number): void {
     const rows = this.plan.leafRows[this.leaf];
     if (rows === undefined) throw planMismatchError();
-    this.leafAt = this.output.reserve(bytes);
-    this.elementAt = this.leafAt + PAGE_HEADER_BYTES;
-    this.dataAt = this.elementAt + rows * LEAF_ELEMENT_BYTES;
-    this.leafEnd = this.leafAt + bytes;
+    this.leafOffset = this.output.reserve(bytes);
+    this.nextElementOffset = this.leafOffset + PAGE_HEADER_BYTES;
+    this.nextKeyOffset = this.nextElementOffset + rows * LEAF_ELEMENT_BYTES;
+    this.leafEnd = this.leafOffset + bytes;
   }
 
   /**
    * Writes a leaf that is larger than the output buffer. Such a leaf has one row, which is streamed in
    * pieces.
    */
-  private writeLongLeaf(key: Uint8Array, value: Uint8Array, flags: number): void {
+  private writeOversizedLeaf(key: Uint8Array, value: Uint8Array, flags: number): void {
     const { output, packer } = this;
-    const head = new Uint8Array(PAGE_HEADER_BYTES + LEAF_ELEMENT_BYTES);
-    const view = toDataView(head);
+    const pageAndElementHeader = new Uint8Array(PAGE_HEADER_BYTES + LEAF_ELEMENT_BYTES);
+    const view = toDataView(pageAndElementHeader);
     writeHeader(view, 0, { id: packer.leafId, flags: LEAF_PAGE, count: 1, pages: packer.leafPages });
     view.setUint32(PAGE_HEADER_BYTES, flags, true);
     view.setUint32(PAGE_HEADER_BYTES + 4, LEAF_ELEMENT_BYTES, true);
     view.setUint32(PAGE_HEADER_BYTES + 8, key.length, true);
     view.setUint32(PAGE_HEADER_BYTES + 12, value.length, true);
-    output.append(head);
+    output.append(pageAndElementHeader);
     output.append(key);
     output.append(value);
-    output.writeZeros(packer.leafPages * this.pageSize - head.length - key.length - value.length);
+    output.writeZeros(
+      packer.leafPages * this.pageSize - pageAndElementHeader.length - key.length - value.length,
+    );
     this.leafEnd = 0;
   }
 }

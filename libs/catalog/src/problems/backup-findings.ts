@@ -14,7 +14,7 @@ export function* findBackupProblems(
     latest: latestSnapshot,
     restorable: restorableSnapshot,
     incomplete: incompleteSnapshots,
-    revoked,
+    revoked: revokedKeySnapshotIds,
   } = backups;
   if (latestSnapshot !== undefined) yield* findEtcdProblems(latestSnapshot, backups);
   yield* findRpoProblems(cluster, backups, now);
@@ -25,7 +25,7 @@ export function* findBackupProblems(
       remedy: 'Take a new backup, and check the store.',
       action: 'back-up',
     };
-  if (revoked.length > 0) yield describeRevokedKey(revoked);
+  if (revokedKeySnapshotIds.length > 0) yield buildRevokedKeyFinding(revokedKeySnapshotIds);
   if (latestSnapshot?.proof === 'unproven' && !latestSnapshot.isImport && restorableSnapshot !== undefined)
     yield {
       code: 'backup.unverified',
@@ -37,7 +37,7 @@ export function* findBackupProblems(
 }
 
 /** @param snapshots the ids of the snapshots that were written with a revoked key */
-export function describeRevokedKey(snapshots: readonly string[]): Finding {
+export function buildRevokedKeyFinding(snapshots: readonly string[]): Finding {
   return {
     code: 'backup.revoked-key',
     cause: `A revoked key is still in use. Snapshot ${formatTruncatedList(snapshots, 1)} cannot be trusted.`,
@@ -140,13 +140,18 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
       remedy: 'Fix the cause, run `etcdctl alarm disarm`, and take a new backup.',
       action: 'back-up',
     };
-  if (isNearQuota(database)) yield { ...describeNearQuota(database), since: snapshotTime };
+  if (isNearQuota(database)) yield { ...buildNearQuotaFinding(database), since: snapshotTime };
 }
 
-function describeNearQuota({ bytes, bytesInUse, quotaBytes, largestPrefixes = [] }: DatabaseUsage): Finding {
-  const prefixes = largestPrefixes.map((each) => `${each.prefix} (${formatBytes(each.bytes)})`);
+function buildNearQuotaFinding({
+  bytes,
+  bytesInUse,
+  quotaBytes,
+  largestPrefixes = [],
+}: DatabaseUsage): Finding {
+  const prefixSizeTexts = largestPrefixes.map((each) => `${each.prefix} (${formatBytes(each.bytes)})`);
   const largestPrefixesNote =
-    prefixes.length === 0 ? '' : ` The largest prefixes are ${asSentence(prefixes.join(', '))}`;
+    prefixSizeTexts.length === 0 ? '' : ` The largest prefixes are ${asSentence(prefixSizeTexts.join(', '))}`;
   return {
     code: 'etcd.near-quota',
     cause: `etcd's database has ${formatBytes(bytes)}, ${Math.floor((100 * bytes) / quotaBytes)}% of its quota of ${formatBytes(quotaBytes)}. At the quota, etcd rejects writes.${largestPrefixesNote}`,

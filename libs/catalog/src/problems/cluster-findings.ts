@@ -10,7 +10,7 @@ import {
   type MaintenanceEvidence,
   type MassDeletionEvidence,
 } from './evidence.ts';
-import { describeHostFilesProblem } from './host-files.ts';
+import { buildHostFilesFinding } from './host-files.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
 const DAY_MS = 86_400_000;
@@ -34,15 +34,15 @@ export function* findClusterProblems(cluster: ClusterEvidence, now: Date): Gener
       hasOwnCause: lastFailure.code.startsWith('etcd.'),
     };
   if (backups !== undefined) yield* findBackupProblems(cluster, backups, now);
-  yield* massDeletions.map(describeMassDeletionProblem);
+  yield* massDeletions.map(buildMassDeletionFinding);
   yield* findChangeLogProblems(cluster, now);
   yield* findMaintenanceProblems(cluster, cluster.policy, now);
   yield* findSetupProblems(cluster, now);
 }
 
-function describeMassDeletionProblem(deletion: MassDeletionEvidence): Finding {
+function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
   const { since, deleted, kinds, namespaces = [], deletedNamespaces = [], revisionBefore } = deletion;
-  const counts = Object.entries(kinds)
+  const kindCountTexts = Object.entries(kinds)
     .sort(([, a], [, b]) => b - a)
     .map(([kind, count]) => `${kind.replace(/^.*\//, '')}: ${count}`);
   const otherNamespaces = namespaces.filter((name) => !deletedNamespaces.includes(name));
@@ -53,7 +53,7 @@ function describeMassDeletionProblem(deletion: MassDeletionEvidence): Finding {
     deletedNamespaces.length > 0 &&
       `The ${formatNamespaces(deletedNamespaces)} ${wasOrWere(deletedNamespaces.length)} deleted.`,
     deleted > 0 &&
-      `${deleted} object${deleted === 1 ? '' : 's'} ${wasOrWere(deleted)} deleted after revision ${revisionBefore} (${formatTruncatedList(counts, 4)}).`,
+      `${deleted} object${deleted === 1 ? '' : 's'} ${wasOrWere(deleted)} deleted after revision ${revisionBefore} (${formatTruncatedList(kindCountTexts, 4)}).`,
     otherNamespaces.length > 0 && `The ${formatNamespaces(otherNamespaces)} lost objects.`,
   ];
   return {
@@ -198,7 +198,7 @@ function* findSetupProblems(cluster: ClusterEvidence, now: Date): Generator<Find
       remedy: 'Renew the certificate, and take a backup with it.',
       action: 'back-up',
     };
-  if (hostFilesProblem !== undefined) yield describeHostFilesProblem(hostFilesProblem);
+  if (hostFilesProblem !== undefined) yield buildHostFilesFinding(hostFilesProblem);
   if (policy.scheduleWarning !== undefined)
     yield {
       code: 'schedule.too-slow',

@@ -43,15 +43,17 @@ export function findHostFilesProblem(
 ): HostFilesProblem | undefined {
   if (latest === undefined || !lacksRequiredHostFiles(latest)) return undefined;
   if (withFiles === undefined) return 'missing';
-  const coveredKeys = listEncryptionKeys(withFiles);
-  return listEncryptionKeys(latest).every((key) => coveredKeys.includes(key)) ? undefined : 'outdated';
+  const coveredEncryptionKeys = listEncryptionKeys(withFiles);
+  return listEncryptionKeys(latest).every((key) => coveredEncryptionKeys.includes(key))
+    ? undefined
+    : 'outdated';
 }
 
 function listEncryptionKeys({ kubernetes }: Pick<Summary, 'kubernetes'>): string[] {
   return kubernetes?.encrypted.map(({ provider, key }) => `${provider} ${key}`) ?? [];
 }
 
-export function describeHostFilesProblem(problem: HostFilesProblem): Finding {
+export function buildHostFilesFinding(problem: HostFilesProblem): Finding {
   return {
     code: 'host-files.missing',
     cause:
@@ -76,16 +78,19 @@ export interface HostFilesSearch {
  * @param previous the result of an earlier search, which saves reading the snapshots up to its latest one again
  * @throws StorageError
  */
-export async function searchHostFiles(
+export async function searchSnapshotsForHostFiles(
   cluster: Cluster,
   latest: string,
   previous: HostFilesSearch | undefined,
 ): Promise<HostFilesSearch> {
-  let summary = await findNewestSnapshot(cluster, hasHostFiles, { after: previous?.latest, limit: Infinity });
-  if (summary === undefined && previous?.withFiles !== undefined) {
-    summary = await ignoreObjectError(readSummary(cluster, previous.withFiles));
-    if (summary === undefined) return searchHostFiles(cluster, latest, undefined);
+  let snapshotWithHostFiles = await findNewestSnapshot(cluster, hasHostFiles, {
+    after: previous?.latest,
+    limit: Infinity,
+  });
+  if (snapshotWithHostFiles === undefined && previous?.withFiles !== undefined) {
+    snapshotWithHostFiles = await ignoreObjectError(readSummary(cluster, previous.withFiles));
+    if (snapshotWithHostFiles === undefined) return searchSnapshotsForHostFiles(cluster, latest, undefined);
   }
-  const problem = findHostFilesProblem(await readSummary(cluster, latest), summary);
-  return { latest, withFiles: summary?.id, problem };
+  const problem = findHostFilesProblem(await readSummary(cluster, latest), snapshotWithHostFiles);
+  return { latest, withFiles: snapshotWithHostFiles?.id, problem };
 }

@@ -1,4 +1,4 @@
-export { describeRevokedKey } from './backup-findings.ts';
+export { buildRevokedKeyFinding } from './backup-findings.ts';
 export {
   buildStoppedFollowerAckToken,
   isAcknowledged,
@@ -18,7 +18,7 @@ export {
   filterProblemsByCluster,
   toHealthDocument,
 } from './health.ts';
-export { searchHostFiles } from './host-files.ts';
+export { searchSnapshotsForHostFiles } from './host-files.ts';
 export { type Incident, listIncidents } from './link-causes.ts';
 export { listProblems } from './list-problems.ts';
 export {

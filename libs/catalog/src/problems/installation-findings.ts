@@ -27,7 +27,7 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
       cause: `Lifecycle rules will delete or archive objects that the store ${name} needs. ${harmfulRules.map(asSentence).join(' ')}`,
       remedy: "Remove the rules, or exclude the store's prefix from them.",
     };
-  if (locks.length > 0) yield describeExpiringLocks(name, locks, now);
+  if (locks.length > 0) yield buildExpiringLocksFinding(name, locks, now);
   for (const { cluster, message } of leftOut)
     yield {
       code: 'cluster.left-out',
@@ -59,7 +59,7 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
       };
 }
 
-function describeExpiringLocks(store: string, locks: readonly ExpiringLock[], now: Date): Finding {
+function buildExpiringLocksFinding(store: string, locks: readonly ExpiringLock[], now: Date): Finding {
   const [earliestExpiry] = locks.flatMap((lock) => lock.until ?? []).sort();
   const hasExpired = earliestExpiry !== undefined && Date.parse(earliestExpiry) <= +now;
   const subject = `Object locks that protect the newest backups in the store ${store}`;

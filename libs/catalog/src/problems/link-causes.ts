@@ -58,15 +58,15 @@ export function linkProblemsToCauses(candidates: readonly Candidate[], options: 
     if (cause === undefined && PROBLEM_KINDS[problem.code].explains !== undefined) causes.push(problem);
     return problem;
   });
-  const consequences = Map.groupBy(linkedProblems, ({ causedBy }) => causedBy);
+  const consequencesByCauseId = Map.groupBy(linkedProblems, ({ causedBy }) => causedBy);
   const openProblems = linkedProblems.flatMap((problem) => {
     if (problem.endedAt === undefined) return [problem];
     // An interruption stays open longer after it has ended, because it is noticed only afterwards, and its consequences
     // appear only when the stores have been read again.
-    const waitMs = problem.severity === 'info' ? CATCH_UP_MS : options.settleMs;
-    if (+options.now - Date.parse(problem.endedAt) < waitMs) return [problem];
+    const keepOpenMs = problem.severity === 'info' ? CATCH_UP_MS : options.settleMs;
+    if (+options.now - Date.parse(problem.endedAt) < keepOpenMs) return [problem];
     const remainingConsequences =
-      consequences.get(problem.id)?.filter(({ severity }) => severity !== 'info') ?? [];
+      consequencesByCauseId.get(problem.id)?.filter(({ severity }) => severity !== 'info') ?? [];
     const clusters = [...new Set(remainingConsequences.flatMap((each) => each.clusters))];
     return remainingConsequences.length === 0
       ? []
@@ -84,8 +84,8 @@ function isPossibleCauseOf(
   previousProblem: Problem | undefined,
   { now, clustersByName }: LinkOptions,
 ): boolean {
-  const { explains: codes = [], isOutage = false } = PROBLEM_KINDS[cause.code];
-  if (!codes.includes(problem.code)) return false;
+  const { explains: explainedCodes = [], isOutage = false } = PROBLEM_KINDS[cause.code];
+  if (!explainedCodes.includes(problem.code)) return false;
   const sharesCluster = (): boolean => problem.clusters.some((name) => cause.clusters.includes(name));
   if (!isOutage) return cause.store === (problem.store ?? cause.store) && sharesCluster();
   if (hasOwnCause === true) return false;

@@ -150,16 +150,16 @@ const FIRST_BACKUP_MS = 3_600_000;
 /** Why a finding is not yet a problem for a cluster that was just added. */
 function findGracePeriodReason({ code }: Finding, cluster: ClusterEvidence, now: Date): string | undefined {
   const { policy, backups, lastFailure, follower } = cluster;
-  const isWithin = (since: string | undefined, ms: number): boolean =>
+  const isWithinGracePeriod = (since: string | undefined, ms: number): boolean =>
     since !== undefined && +now - Date.parse(since) <= ms;
-  if (code === 'change-log.lagging' && isWithin(follower?.enabledAt, follower!.maxLagMs))
+  if (code === 'change-log.lagging' && isWithinGracePeriod(follower?.enabledAt, follower!.maxLagMs))
     return 'Continuous backup is starting, and has not reported its position yet.';
   const hasOwnSnapshot = (backups?.latest?.id ?? '') > (policy.inheritedSnapshot ?? '');
   const awaitsFirstBackup =
     (code === 'backup.missing' || code === 'backup.predates-cluster') &&
     !hasOwnSnapshot &&
     lastFailure === undefined &&
-    isWithin(policy.registeredAt, policy.rpoMs ?? FIRST_BACKUP_MS);
+    isWithinGracePeriod(policy.registeredAt, policy.rpoMs ?? FIRST_BACKUP_MS);
   return awaitsFirstBackup ? 'The cluster was just added, and has no backup yet.' : undefined;
 }
 

@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { shellCommand } from './shell-command.ts';
+import { formatShellCommand } from './shell-command.ts';
 
-describe('shellCommand', () => {
+describe('formatShellCommand', () => {
   it('quotes words that contain shell syntax', () => {
     const words = [
       'etcd-kloset',
@@ -11,20 +11,20 @@ describe('shellCommand', () => {
       '--initial-cluster=m1=http://10.0.0.1:2380,m2=http://[::1]:1',
       '',
     ];
-    expect(shellCommand(words)).toBe(
+    expect(formatShellCommand(words)).toBe(
       `etcd-kloset --cluster 'it'\\''s prod' '--initial-cluster=m1=http://10.0.0.1:2380,m2=http://[::1]:1' ''`,
     );
   });
 
   it('does not escape zero-width joiners in names', () => {
-    expect(shellCommand(['--cluster', 'می\u200cخواهم', '👩\u200d💻'])).toBe(
+    expect(formatShellCommand(['--cluster', 'می\u200cخواهم', '👩\u200d💻'])).toBe(
       "--cluster 'می\u200cخواهم' '👩\u200d💻'",
     );
   });
 
   it('escapes control characters so that a shell reproduces them', async () => {
     const words = ['a\u001b[31m7', "it's\nnew\\n", '\u009b\u202e é', 'zero\u200bwidth'];
-    const command = shellCommand(['printf', '%s|', ...words]);
+    const command = formatShellCommand(['printf', '%s|', ...words]);
     expect(command).toBe(
       String.raw`printf '%s|' $'a\033[31m7' $'it\'s\012new\\n' $'\302\233\342\200\256 é' $'zero\342\200\213width'`,
     );

@@ -1,7 +1,7 @@
-import { printable } from '../escape-control-characters.ts';
+import { escapeForTerminal } from '../escape-control-characters.ts';
 
 /** Joins words into a command that can be pasted into a shell, quoting words with special characters. */
-export function shellCommand(words: readonly string[]): string {
+export function formatShellCommand(words: readonly string[]): string {
   return words.map(quoteWord).join(' ');
 }
 
@@ -14,7 +14,7 @@ function quoteWord(word: string): string {
 
 /** Whether the text has a newline or a terminal control character, which must be escaped. */
 function hasControlCharacters(text: string): boolean {
-  return text.includes('\n') || printable(text) !== text;
+  return text.includes('\n') || escapeForTerminal(text) !== text;
 }
 
 /**

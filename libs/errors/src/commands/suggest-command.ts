@@ -1,5 +1,5 @@
 import type { CommandArguments, CommandName, CommandOptions } from './command-options.ts';
-import { shellCommand } from './shell-command.ts';
+import { formatShellCommand } from './shell-command.ts';
 
 export const PROGRAM = 'etcd-kloset';
 
@@ -29,7 +29,7 @@ export function suggestCommand<Name extends CommandName>(
   const words = values.some((value) => /^-./s.test(value))
     ? [...flags, '--', ...values]
     : [...values, ...flags];
-  return shellCommand([PROGRAM, ...name.split(' '), ...words]);
+  return formatShellCommand([PROGRAM, ...name.split(' '), ...words]);
 }
 
 function toOptionArguments(name: string, value: OptionValue): string[] {

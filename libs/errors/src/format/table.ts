@@ -1,4 +1,4 @@
-import { printable } from '../escape-control-characters.ts';
+import { escapeForTerminal } from '../escape-control-characters.ts';
 
 interface Column {
   readonly title: string;
@@ -8,18 +8,18 @@ interface Column {
 
 /** Formats a header line and rows, with columns two spaces apart. */
 export function formatTable(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
-  const widths = columns.map(({ title }, at) =>
+  const widths = columns.map(({ title }, columnIndex) =>
     Math.max(
       computeDisplayWidth(title),
-      ...rows.map((row) => computeDisplayWidth(toSingleLine(row[at] ?? ''))),
+      ...rows.map((row) => computeDisplayWidth(toSingleLine(row[columnIndex] ?? ''))),
     ),
   );
   const formatRow = (cells: readonly string[]): string =>
     columns
-      .map(({ right = false }, at) => {
-        const cell = toSingleLine(cells[at] ?? '');
-        const padding = ' '.repeat(widths[at]! - computeDisplayWidth(cell));
-        return right ? padding + cell : cell + padding;
+      .map(({ right: isRightAligned = false }, columnIndex) => {
+        const cell = toSingleLine(cells[columnIndex] ?? '');
+        const padding = ' '.repeat(widths[columnIndex]! - computeDisplayWidth(cell));
+        return isRightAligned ? padding + cell : cell + padding;
       })
       .join('  ')
       .trimEnd();
@@ -43,7 +43,7 @@ export function formatFields(
 
 /** Keeps a cell on one line, whatever its text contains. */
 function toSingleLine(text: string): string {
-  return printable(text.replace(/\s*\n\s*/g, ' '));
+  return escapeForTerminal(text.replace(/\s*\n\s*/g, ' '));
 }
 
 /** Counts code points except zero-width joiners, which is accurate enough for cluster names. */

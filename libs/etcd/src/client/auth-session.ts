@@ -60,11 +60,11 @@ export class Session {
     request: Request,
     settings: CallSettings = {},
   ): Promise<Response> {
-    return this.withToken(endpoint, (token) => endpoint.call(method, request, { ...settings, token }));
+    return this.runWithAuthRetry(endpoint, (token) => endpoint.call(method, request, { ...settings, token }));
   }
 
   /** Tries the preferred and the given endpoints until one succeeds, starting with those that answered last time. */
-  async callAny<Request, Response>(
+  async callAnyEndpoint<Request, Response>(
     action: string,
     method: Method<Request, Response>,
     request: Request,
@@ -78,7 +78,7 @@ export class Session {
   }
 
   /** Runs `work` again with a new token or the current client certificate if the endpoint refuses the old one. */
-  async withToken<Result>(
+  async runWithAuthRetry<Result>(
     endpoint: Endpoint,
     work: (token: string | undefined) => Promise<Result>,
   ): Promise<Result> {
@@ -88,7 +88,7 @@ export class Session {
         return await work(token);
       } catch (error) {
         const isDenied = error instanceof EtcdError && error.code === 'etcd.permission-denied';
-        if (isDenied && attempt === 0 && endpoint.retireConnection()) continue;
+        if (isDenied && attempt === 0 && endpoint.tryReloadClientCertificate()) continue;
         const retryDelayMs = TOKEN_PAUSES_MS[attempt];
         if (this.#auth === undefined || !needsNewToken(error) || retryDelayMs === undefined) throw error;
         await this.#sleep(retryDelayMs);
@@ -109,7 +109,7 @@ export class Session {
     const sortedEndpoints = sortByResponsiveness(this.#endpoints).toSorted(
       (one, other) => getEndpointPriority(one) - getEndpointPriority(other),
     );
-    this.#renewal ??= this.#askForToken(sortedEndpoints).finally(() => (this.#renewal = undefined));
+    this.#renewal ??= this.#fetchAndStoreToken(sortedEndpoints).finally(() => (this.#renewal = undefined));
     return this.#renewal;
   }
 
@@ -121,7 +121,7 @@ export class Session {
     }
   }
 
-  async #askForToken(endpoints: readonly Endpoint[]): Promise<void> {
+  async #fetchAndStoreToken(endpoints: readonly Endpoint[]): Promise<void> {
     try {
       const { token } = await tryEachEndpoint('authenticate', endpoints, (endpoint) =>
         endpoint.call(AUTHENTICATE, this.#auth!, { requireLeader: true }),
@@ -130,7 +130,7 @@ export class Session {
     } catch (error) {
       const reason = error instanceof EtcdError ? error.context['reason'] : undefined;
       if (reason === 'wrong-password' && (await this.#reloadPasswordIfChanged()))
-        return this.#askForToken(endpoints);
+        return this.#fetchAndStoreToken(endpoints);
       if (reason !== 'not-enabled') throw error;
       this.#token = undefined;
     }
@@ -164,7 +164,8 @@ async function tryEachEndpoint<Result>(
 }
 
 function sortByResponsiveness(endpoints: readonly Endpoint[]): Endpoint[] {
-  const rankByResponsiveness = ({ answers }: Endpoint) => (answers === undefined ? 1 : answers ? 0 : 2);
+  const rankByResponsiveness = ({ isResponsive }: Endpoint) =>
+    isResponsive === undefined ? 1 : isResponsive ? 0 : 2;
   return endpoints.toSorted((one, other) => rankByResponsiveness(one) - rankByResponsiveness(other));
 }
 

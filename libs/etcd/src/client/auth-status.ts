@@ -20,7 +20,7 @@ export interface AuthUser {
 /** Reads the cluster's authentication status. It needs a quorum, etcd 3.5, and the role `root` if authentication is enabled. */
 export async function readAuthStatus(session: Session): Promise<AuthStatus> {
   const settings = { requireLeader: true };
-  const { enabled, revision } = await session.callAny(
+  const { enabled, revision } = await session.callAnyEndpoint(
     'read the auth status',
     AUTH_STATUS,
     undefined,
@@ -74,7 +74,7 @@ const AUTH_STATUS: Method<undefined, WithHeader & Omit<AuthStatus, 'users'>> = {
 };
 
 async function listUserOrRoleNames(session: Session, method: ListMethod): Promise<string[]> {
-  return (await session.callAny('list users', method, undefined, { requireLeader: true })).names;
+  return (await session.callAnyEndpoint('list users', method, undefined, { requireLeader: true })).names;
 }
 
 function defineListMethod(path: string): ListMethod {

@@ -11,8 +11,8 @@ import { type MemberView, rankMembers, type RankedMember } from './rank-members.
  */
 export async function rankSnapshotSources(client: EtcdClient): Promise<RankedMember[]> {
   const [members, alarms] = await Promise.all([client.members(), readAlarms(client)]);
-  const views = await Promise.all(members.map((member) => readMemberStatus(client, member)));
-  return rankMembers(views, alarms);
+  const membersWithStatus = await Promise.all(members.map((member) => readMemberStatus(client, member)));
+  return rankMembers(membersWithStatus, alarms);
 }
 
 async function readMemberStatus(client: EtcdClient, member: Member): Promise<MemberView> {

@@ -107,12 +107,17 @@ export class EtcdClient {
 
   /** Adds a non-voting member. Needs a quorum. */
   async addLearner(peerUrls: readonly string[]): Promise<void> {
-    await this.#session.callAny('add a learner', MEMBER_ADD_LEARNER, { peerUrls }, { requireLeader: true });
+    await this.#session.callAnyEndpoint(
+      'add a learner',
+      MEMBER_ADD_LEARNER,
+      { peerUrls },
+      { requireLeader: true },
+    );
   }
 
   /** Makes a learner a voter. etcd refuses until the learner has caught up. */
   async promoteLearner({ id }: Pick<Member, 'id'>): Promise<void> {
-    await this.#session.callAny(
+    await this.#session.callAnyEndpoint(
       'promote a learner',
       MEMBER_PROMOTE,
       { id: BigInt(`0x${id}`) },
@@ -122,7 +127,7 @@ export class EtcdClient {
 
   /** Removes a member. etcd refuses if the cluster would lose its quorum. */
   async removeMember({ id }: Pick<Member, 'id'>): Promise<void> {
-    await this.#session.callAny(
+    await this.#session.callAnyEndpoint(
       'remove a member',
       MEMBER_REMOVE,
       { id: BigInt(`0x${id}`) },
@@ -142,7 +147,7 @@ export class EtcdClient {
 
   /** Lists the active alarms. Needs a quorum. */
   async alarms(): Promise<Alarm[]> {
-    const { alarms } = await this.#session.callAny('list the alarms', ALARM, undefined, {
+    const { alarms } = await this.#session.callAnyEndpoint('list the alarms', ALARM, undefined, {
       requireLeader: true,
     });
     return alarms.map(({ memberId, type }) => ({
@@ -154,12 +159,12 @@ export class EtcdClient {
   /** Disarms an alarm. etcd raises it again if its cause remains. Needs a quorum. */
   async disarmAlarm({ memberId, type }: Alarm): Promise<void> {
     const alarm = { memberId: BigInt(`0x${memberId}`), type: type === 'NOSPACE' ? 1 : 2 };
-    await this.#session.callAny('disarm an alarm', DISARM, alarm, { requireLeader: true });
+    await this.#session.callAnyEndpoint('disarm an alarm', DISARM, alarm, { requireLeader: true });
   }
 
   /** Returns the cluster's current revision with a linearizable read. */
   async linearizableRevision(): Promise<bigint> {
-    const { header } = await this.#session.callAny(
+    const { header } = await this.#session.callAnyEndpoint(
       'read the current revision',
       RANGE_ONE,
       { key: ANY_KEY },
@@ -175,7 +180,7 @@ export class EtcdClient {
    *
    * @param to a revision that the cluster has reached; it is returned if etcd has compacted beyond it
    */
-  async oldestRevision(from: number, to: number): Promise<number> {
+  async findOldestReadableRevision(from: number, to: number): Promise<number> {
     let [lowRevision, highRevision] = [from, to];
     for (
       let revision = from;
@@ -184,7 +189,7 @@ export class EtcdClient {
     ) {
       const query = { key: ANY_KEY, revision: BigInt(revision), keysOnly: true };
       try {
-        await this.#session.callAny('read a revision', RANGE, query, { requireLeader: true });
+        await this.#session.callAnyEndpoint('read a revision', RANGE, query, { requireLeader: true });
         highRevision = revision;
       } catch (error) {
         if (!(error instanceof EtcdError) || error.code !== 'etcd.compacted') throw error;
@@ -196,7 +201,7 @@ export class EtcdClient {
 
   /** Counts the keys at `revision`, or at the current revision if that is 0. Needs a quorum. */
   async countKeys(revision: bigint): Promise<number> {
-    const { count } = await this.#session.callAny(
+    const { count } = await this.#session.callAnyEndpoint(
       'count the keys',
       COUNT_KEYS,
       { revision },
@@ -211,19 +216,19 @@ export class EtcdClient {
    * @throws EtcdError `etcd.too-much` if the response exceeds 16 MiB; set a limit to avoid that
    */
   readKeys(query: KeyQuery): Promise<FoundKeys> {
-    return this.#session.callAny('read keys', RANGE, query, { requireLeader: true });
+    return this.#session.callAnyEndpoint('read keys', RANGE, query, { requireLeader: true });
   }
 
   /** Reads up to `limit` keys, and lowers the limit (down to one) if the response would be too large. */
-  readPage(query: PageQuery): Promise<FoundKeys> {
+  readKeyValuePage(query: PageQuery): Promise<FoundKeys> {
     return readPageWithShrinkingLimit(query, (page) => this.readKeys(page));
   }
 
-  /** Like `readPage`, but without values and without allocating an object per key. */
-  listPage(query: PageQuery): Promise<KeyPage> {
+  /** Like `readKeyValuePage`, but without values and without allocating an object per key. */
+  readKeysOnlyPage(query: PageQuery): Promise<KeyPage> {
     const settings = { requireLeader: true };
     return readPageWithShrinkingLimit(query, (page) =>
-      this.#session.callAny('list keys', KEY_PAGE, page, settings),
+      this.#session.callAnyEndpoint('list keys', KEY_PAGE, page, settings),
     );
   }
 
@@ -254,7 +259,7 @@ export class EtcdClient {
     writes: readonly KeyWrite[],
   ): Promise<ConditionalWriteResult> {
     const request = { conditions, writes };
-    const { succeeded, found } = await this.#session.callAny('write keys', TXN, request, {
+    const { succeeded, found } = await this.#session.callAnyEndpoint('write keys', TXN, request, {
       requireLeader: true,
     });
     return { isWritten: succeeded, found };
@@ -262,7 +267,7 @@ export class EtcdClient {
 
   /** Returns the remaining seconds of a lease, or undefined if it does not exist. */
   async leaseTimeToLive(id: bigint): Promise<number | undefined> {
-    const { ttl } = await this.#session.callAny(
+    const { ttl } = await this.#session.callAnyEndpoint(
       'read a lease',
       LEASE_TIME_TO_LIVE,
       { id },
@@ -272,14 +277,14 @@ export class EtcdClient {
   }
 
   /** Lists all lease ids from one member, after a linearizable read has made sure that it is up to date. */
-  async leases(member: Member): Promise<readonly bigint[]> {
+  async listLeaseIds(member: Member): Promise<readonly bigint[]> {
     await this.#callMember(member, RANGE_ONE, { key: ANY_KEY }, { requireLeader: true });
     return (await this.#callMember(member, LEASE_LEASES, undefined)).response.ids;
   }
 
   /** Returns the granted TTL of a lease in seconds, or undefined if it does not exist. */
   async leaseGrantedTtl(id: bigint): Promise<number | undefined> {
-    const { ttl, grantedTtl } = await this.#session.callAny(
+    const { ttl, grantedTtl } = await this.#session.callAnyEndpoint(
       'read a lease',
       LEASE_TIME_TO_LIVE,
       { id },
@@ -289,7 +294,7 @@ export class EtcdClient {
   }
 
   /** Whether the cluster has any users or roles, even if authentication is disabled. */
-  hasUsers(): Promise<boolean> {
+  hasUsersOrRoles(): Promise<boolean> {
     return hasUsersOrRoles(this.#session);
   }
 
@@ -299,7 +304,7 @@ export class EtcdClient {
 
   /** Creates a lease, which expires unless a client keeps it alive. */
   async grantLease(id: bigint, ttlSeconds: number): Promise<void> {
-    await this.#session.callAny(
+    await this.#session.callAnyEndpoint(
       'grant a lease',
       LEASE_GRANT,
       { id, ttl: BigInt(ttlSeconds) },
@@ -341,7 +346,7 @@ export class EtcdClient {
    * Returns the size at which a member rejects writes, or undefined if the member's metrics do not provide it before
    * the timeout.
    */
-  async quotaBytes(member: Member): Promise<number | undefined> {
+  async readQuotaBytes(member: Member): Promise<number | undefined> {
     const endpoint = await this.#directory.findEndpoint(member);
     return parseQuotaBytes(await endpoint.httpGet(METRICS_PATH, HTTP_TIMEOUT_MS));
   }
@@ -354,14 +359,10 @@ export class EtcdClient {
   ): Promise<SnapshotResult> {
     // The stream does not identify its member, so verify the connection with a status call first.
     const { endpoint } = await unlessCancelled(this.#callMember(member, STATUS, undefined), options.signal);
-    return this.#session.withToken(endpoint, async (token) => {
+    return this.#session.runWithAuthRetry(endpoint, async (token) => {
       const call = await endpoint.startStreamingCall(SNAPSHOT_PATH, Buffer.alloc(0), { token });
-      const describeStatus = (status: GrpcStatus) => endpoint.toEtcdError(status);
-      return readSnapshot(
-        { ...call, endpoint: endpoint.address.text, describe: describeStatus },
-        onBlob,
-        options,
-      );
+      const statusToError = (status: GrpcStatus) => endpoint.toEtcdError(status);
+      return readSnapshot({ ...call, endpoint: endpoint.address.text, statusToError }, onBlob, options);
     });
   }
 
@@ -380,7 +381,7 @@ export class EtcdClient {
         readRevision,
         rest,
       );
-    return watchCluster({ members: () => rankSnapshotSources(this), watch }, options);
+    return watchCluster({ listRankedMembers: () => rankSnapshotSources(this), watch }, options);
   }
 
   async #startWatch(member: Member, request: Buffer): Promise<{ endpoint: Endpoint; call: WatchCall }> {
@@ -401,10 +402,10 @@ export class EtcdClient {
       { requireLeader: true },
     );
     const options = { requireLeader: true, staysOpen: true };
-    const call = await this.#session.withToken(endpoint, async (token) => ({
+    const call = await this.#session.runWithAuthRetry(endpoint, async (token) => ({
       ...(await endpoint.startStreamingCall(WATCH_PATH, request, { ...options, token })),
       endpoint: endpoint.address.text,
-      describe: (status: GrpcStatus) => endpoint.toEtcdError(status),
+      statusToError: (status: GrpcStatus) => endpoint.toEtcdError(status),
       revision: response.header.revision,
       probes: createMemberProbes(this.#session, this.#directory, member, endpoint),
     }));
@@ -419,7 +420,7 @@ export class EtcdClient {
   async #requestMemberList(): Promise<MemberListResponse> {
     const action = 'list the members';
     try {
-      return await this.#session.callAny(
+      return await this.#session.callAnyEndpoint(
         action,
         MEMBER_LIST,
         { linearizable: true },
@@ -429,7 +430,7 @@ export class EtcdClient {
       // A leader that has just lost its quorum does not know that yet, so the call times out instead of
       // failing.
       if (!(error instanceof EtcdError) || !mayBeCausedByLostQuorum(error)) throw error;
-      return this.#session.callAny(action, MEMBER_LIST, { linearizable: false });
+      return this.#session.callAnyEndpoint(action, MEMBER_LIST, { linearizable: false });
     }
   }
 

@@ -20,9 +20,9 @@ const HASH_TIMEOUT_MS = 120_000;
  */
 export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClient> {
   const closeController = new AbortController();
-  const receivedBytes = new ReceivedBytes();
+  const receivedBytesCounter = new ReceivedBytes();
   const settings: EndpointSettings = {
-    received: receivedBytes,
+    received: receivedBytesCounter,
     tls: connection.tls,
     filter: connection.allowedEndpoints && new EndpointFilter(connection.allowedEndpoints),
     dialTimeoutMs: connection.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
@@ -38,19 +38,19 @@ export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClien
   if (endpoints.some(({ secure }) => secure)) await loadSecureContext(connection.tls ?? {});
 
   const session = new Session(connection.auth, endpoints, settings.signal);
-  const directory = new MemberDirectory(endpoints, settings, session, {
+  const memberDirectory = new MemberDirectory(endpoints, settings, session, {
     onlyGiven: connection.onlyEndpoints ?? false,
   });
   const close = () => {
     closeController.abort();
-    directory.close();
+    memberDirectory.close();
   };
   try {
-    const clusterId = await directory.identifyCluster(connection.onUnreachable);
+    const clusterId = await memberDirectory.connectAndReadClusterId(connection.onUnreachable);
     await session.authenticate();
-    return new EtcdClient(clusterId, session, directory, {
+    return new EtcdClient(clusterId, session, memberDirectory, {
       hashTimeoutMs: connection.hashTimeoutMs ?? HASH_TIMEOUT_MS,
-      received: receivedBytes,
+      received: receivedBytesCounter,
       close,
     });
   } catch (error) {

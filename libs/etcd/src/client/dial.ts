@@ -80,7 +80,7 @@ export async function dial(
     // In TLS 1.3, a rejection of the client certificate arrives only at this point.
     await raceWithFailure(waitForEvent(session, 'remoteSettings'));
     session.setLocalWindowSize(WINDOW_BYTES);
-    settings.received?.add(transport);
+    settings.received?.trackSocket(transport);
     return session;
   } catch (error) {
     socket.destroy();

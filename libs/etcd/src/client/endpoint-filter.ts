@@ -129,13 +129,15 @@ function parsePattern(pattern: string): Matcher | undefined {
 
 function parseHostPattern(pattern: string): ((host: string) => boolean) | undefined {
   if (pattern === '*') return () => true;
-  const [, network = pattern, prefix] = /^(.+)\/(\d{1,3})$/.exec(pattern) ?? [];
-  if (net.isIP(network) !== 0) return createCidrMatcher(network, prefix);
+  const [, network = pattern, prefixLength] = /^(.+)\/(\d{1,3})$/.exec(pattern) ?? [];
+  if (net.isIP(network) !== 0) return createCidrMatcher(network, prefixLength);
   // One wildcard per label keeps the regular expression fast.
   if (!NAME_PATTERN.test(pattern) || /\*[^.]*\*/.test(pattern)) return undefined;
   const isSuffix = pattern.startsWith('*.');
-  const labels = (isSuffix ? pattern.slice(2) : pattern).replaceAll('.', '\\.').replaceAll('*', '[^.]*');
-  const name = new RegExp(`^${isSuffix ? '.+\\.' : ''}${labels}$`);
+  const hostRegexSource = (isSuffix ? pattern.slice(2) : pattern)
+    .replaceAll('.', '\\.')
+    .replaceAll('*', '[^.]*');
+  const name = new RegExp(`^${isSuffix ? '.+\\.' : ''}${hostRegexSource}$`);
   return (host) => net.isIP(host) === 0 && name.test(host);
 }
 
@@ -144,10 +146,10 @@ function createCidrMatcher(
   prefix: string | undefined,
 ): ((host: string) => boolean) | undefined {
   const getAddressFamily = (ip: string): 'ipv4' | 'ipv6' => (net.isIPv6(ip) ? 'ipv6' : 'ipv4');
-  const bits = net.isIPv6(network) ? 128 : 32;
-  if (Number(prefix) > bits) return undefined;
+  const addressBitCount = net.isIPv6(network) ? 128 : 32;
+  if (Number(prefix) > addressBitCount) return undefined;
   const range = new net.BlockList();
-  range.addSubnet(network, Number(prefix ?? bits), getAddressFamily(network));
+  range.addSubnet(network, Number(prefix ?? addressBitCount), getAddressFamily(network));
   return (host) => net.isIP(host) !== 0 && range.check(host, getAddressFamily(host));
 }
 

@@ -36,7 +36,7 @@ export class Endpoint {
   readonly #settings: EndpointSettings;
   #connection: Promise<Connection> | undefined;
   /** Whether the latest call got a response. Undefined before the first call. */
-  answers: boolean | undefined;
+  isResponsive: boolean | undefined;
 
   constructor(address: EndpointAddress, settings: EndpointSettings) {
     this.address = address;
@@ -60,12 +60,12 @@ export class Endpoint {
       timeoutMs,
     });
     const { maxResponseBytes = MAX_RESPONSE_BYTES } = method;
-    const answer = new BoundedResponse(call, maxResponseBytes);
+    const responseBuffer = new BoundedResponse(call, maxResponseBytes);
     const status = await withTimeoutOr(call.status, timeoutMs, () => ({
       code: GRPC.DEADLINE_EXCEEDED,
       details: '',
     }));
-    if (answer.isTooLong)
+    if (responseBuffer.isTooLong)
       throw maxResponseBytes > MAX_RESPONSE_BYTES
         ? this.#responseTooLargeError(maxResponseBytes)
         : this.#implausibleResponseSizeError();
@@ -73,8 +73,8 @@ export class Endpoint {
       call.cancel();
       throw this.toEtcdError(status, timeoutMs);
     }
-    this.answers = true;
-    return method.decode(extractSingleMessage(answer.bytes));
+    this.isResponsive = true;
+    return method.decode(extractSingleMessage(responseBuffer.bytes));
   }
 
   /** Starts a streaming call. The caller reads the response and passes its status to {@link toEtcdError}. */
@@ -114,7 +114,7 @@ export class Endpoint {
     const { signal } = this.#settings;
     if (signal.aborted) return cancelledError(signal);
     const failure = grpcStatusToEtcdError(status, { endpoint: this.address.text, timeoutMs });
-    this.answers = failure.code !== 'etcd.timeout' && failure.code !== 'etcd.unreachable';
+    this.isResponsive = failure.code !== 'etcd.timeout' && failure.code !== 'etcd.unreachable';
     return failure;
   }
 
@@ -145,7 +145,7 @@ export class Endpoint {
    *
    * @returns false, and does nothing, if the certificate does not come from a file
    */
-  retireConnection(): boolean {
+  tryReloadClientCertificate(): boolean {
     if (this.#settings.tls?.certFile === undefined) return false;
     this.#connection?.then(
       ({ session }) => session.close(),
@@ -193,7 +193,7 @@ export class Endpoint {
       }
       if (this.#connection === connectionPromise) this.#connection = undefined;
     }
-    this.answers = false;
+    this.isResponsive = false;
     const endpoint = this.address.text;
     throw new EtcdError('etcd.unreachable', `${endpoint} closes each connection as soon as it is made.`, {
       advice: 'Check whether this member is shutting down, and check any proxy in front of it.',
@@ -208,7 +208,7 @@ export class Endpoint {
       session.unref();
       return { session, calls: 0 };
     } catch (error) {
-      this.answers = false;
+      this.isResponsive = false;
       this.#connection = undefined;
       throw error;
     }

@@ -24,37 +24,40 @@ const SINGLE_VOTER_MS = 60_000;
 type Probe = () => Promise<boolean>;
 
 export interface MemberProbes {
-  readonly watched: Probe;
+  readonly probeWatchedMember: Probe;
   /** Returns a probe for each other voter. */
-  readonly others: () => readonly Probe[];
+  readonly listOtherVoterProbes: () => readonly Probe[];
   /** Moves all calls away from the watched member. */
-  readonly abandon: (error: EtcdError) => void;
+  readonly abandonWatchedMember: (error: EtcdError) => void;
 }
 
 /**
  * Resolves to an error once the watched member stops responding while another voter still responds. It rejects when the
  * signal is aborted.
  *
- * @param heardAt returns the `performance.now()` at which the watch last had no reason to wait for the member
+ * @param getSilentSinceMs returns the `performance.now()` at which the watch last had no reason to wait for the member
  */
 export async function waitUntilMemberFreezes(
   endpoint: string,
   probes: MemberProbes,
-  heardAt: () => number,
+  getSilentSinceMs: () => number,
   signal: AbortSignal,
 ): Promise<EtcdError> {
   let probedAt = -Infinity;
   for (;;) {
     const dueInMs =
-      probes.others().length === 0
+      probes.listOtherVoterProbes().length === 0
         ? SINGLE_VOTER_MS
-        : Math.max(heardAt(), probedAt) + QUIET_MS - performance.now();
+        : Math.max(getSilentSinceMs(), probedAt) + QUIET_MS - performance.now();
     if (dueInMs > 0) {
       await sleep(dueInMs, undefined, { signal });
       continue;
     }
-    const silentSince = heardAt();
-    if ((await unlessAborted(isSilentWhileOthersAnswer(probes), signal)) && heardAt() === silentSince)
+    const silentSince = getSilentSinceMs();
+    if (
+      (await unlessAborted(isSilentWhileOthersAnswer(probes), signal)) &&
+      getSilentSinceMs() === silentSince
+    )
       return new EtcdError(
         'etcd.timeout',
         `${endpoint} has stopped answering, although other members answer.`,
@@ -68,14 +71,17 @@ export async function waitUntilMemberFreezes(
   }
 }
 
-async function isSilentWhileOthersAnswer({ watched, others }: MemberProbes): Promise<boolean> {
-  const answer = watched();
-  const answersWithin = (ms: number): Promise<boolean> => withTimeoutOr(answer, ms, () => false);
+async function isSilentWhileOthersAnswer({
+  probeWatchedMember,
+  listOtherVoterProbes,
+}: MemberProbes): Promise<boolean> {
+  const watchedMemberProbe = probeWatchedMember();
+  const answersWithin = (ms: number): Promise<boolean> => withTimeoutOr(watchedMemberProbe, ms, () => false);
   if (await answersWithin(ANSWER_MS)) return false;
-  const otherAnswer = Promise.withResolvers<boolean>();
-  const requests = others().map(async (probe) => {
-    if (await probe()) otherAnswer.resolve(true);
+  const anyOtherVoterAnswered = Promise.withResolvers<boolean>();
+  const requests = listOtherVoterProbes().map(async (probe) => {
+    if (await probe()) anyOtherVoterAnswered.resolve(true);
   });
-  Promise.all(requests).then(() => otherAnswer.resolve(false), otherAnswer.reject);
-  return (await otherAnswer.promise) && !(await answersWithin(GRACE_MS));
+  Promise.all(requests).then(() => anyOtherVoterAnswered.resolve(false), anyOtherVoterAnswered.reject);
+  return (await anyOtherVoterAnswered.promise) && !(await answersWithin(GRACE_MS));
 }

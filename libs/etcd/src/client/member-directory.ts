@@ -59,8 +59,8 @@ export class MemberDirectory {
    *
    * @param onUnreachable called for each endpoint that fails while another one answers
    */
-  async identifyCluster(onUnreachable?: (error: EtcdError) => void): Promise<bigint> {
-    const requests = this.#given.map((endpoint) => this.#identifyMember(endpoint));
+  async connectAndReadClusterId(onUnreachable?: (error: EtcdError) => void): Promise<bigint> {
+    const requests = this.#given.map((endpoint) => this.#getOrRequestMemberId(endpoint));
     await Promise.any(requests).catch((error: unknown) => {
       throw combineFailures('connect', unpackFailures(error));
     });
@@ -92,8 +92,8 @@ export class MemberDirectory {
    * Fails the running calls to a frozen member, so that none waits for its timeout. New calls to the member also fail
    * for a while.
    */
-  suspend({ id }: Member, endpoint: Endpoint, error: EtcdError): void {
-    endpoint.answers = false;
+  suspendCallsToMember({ id }: Member, endpoint: Endpoint, error: EtcdError): void {
+    endpoint.isResponsive = false;
     endpoint.close();
     this.#suspended.set(id, error);
     setTimeout(() => this.#suspended.delete(id), RETRY_AFTER_MS).unref();
@@ -112,25 +112,25 @@ export class MemberDirectory {
   }
 
   async #searchBehindBalancer(configuredEndpoint: Endpoint): Promise<void> {
-    const firstMember = await this.#identifyMember(configuredEndpoint).catch(() => undefined);
-    if (firstMember === undefined) return;
-    const balancedMembers = await findMembersBehindLoadBalancer({
-      first: firstMember,
+    const firstMemberId = await this.#getOrRequestMemberId(configuredEndpoint).catch(() => undefined);
+    if (firstMemberId === undefined) return;
+    const endpointsByMemberId = await findMembersBehindLoadBalancer({
+      firstMemberId,
       memberCount: this.members?.length ?? Infinity,
-      connect: () => new Endpoint(configuredEndpoint.address, this.#settings),
-      identify: (endpoint) => this.#requestMemberId(endpoint),
+      createEndpoint: () => new Endpoint(configuredEndpoint.address, this.#settings),
+      requestMemberId: (endpoint) => this.#requestMemberId(endpoint),
     });
-    for (const [id, endpoint] of balancedMembers) {
+    for (const [id, endpoint] of endpointsByMemberId) {
       this.#balanced.get(id)?.closeIfIdle();
       this.#balanced.set(id, endpoint);
     }
   }
 
   async #findDirectEndpoint(member: Member): Promise<Endpoint> {
-    const configuredMatch = await waitForFirstSuccess(
+    const configuredEndpointOrErrors = await waitForFirstSuccess(
       this.#given.map((endpoint) => this.#requireEndpointReachesMember(member, endpoint)),
     );
-    if (configuredMatch instanceof Endpoint) return configuredMatch;
+    if (configuredEndpointOrErrors instanceof Endpoint) return configuredEndpointOrErrors;
     if (this.#onlyGiven) {
       throw unreachableMemberError(
         member,
@@ -145,11 +145,11 @@ export class MemberDirectory {
         'Check whether this member has ever started.',
       );
     }
-    const advertisedEndpoint = await waitForFirstSuccess(
+    const advertisedEndpointOrErrors = await waitForFirstSuccess(
       member.clientUrls.map((url) => this.#verifyAdvertisedUrl(member, url)),
     );
-    if (advertisedEndpoint instanceof Endpoint) return advertisedEndpoint;
-    throw combineFailures(`reach the member ${describeMember(member)}`, advertisedEndpoint);
+    if (advertisedEndpointOrErrors instanceof Endpoint) return advertisedEndpointOrErrors;
+    throw combineFailures(`reach the member ${describeMember(member)}`, advertisedEndpointOrErrors);
   }
 
   async #verifyAdvertisedUrl(member: Member, url: string): Promise<Endpoint> {
@@ -165,7 +165,7 @@ export class MemberDirectory {
   }
 
   async #requireEndpointReachesMember(member: Member, endpoint: Endpoint): Promise<Endpoint> {
-    const id = await this.#identifyMember(endpoint);
+    const id = await this.#getOrRequestMemberId(endpoint);
     if (id !== parseMemberId(member) && member.isProxy !== true) throw wrongMemberError(endpoint, member, id);
     return endpoint;
   }
@@ -214,16 +214,16 @@ export class MemberDirectory {
     return this.#given.some(({ secure }) => secure);
   }
 
-  #identifyMember(endpoint: Endpoint): Promise<bigint> {
-    const knownIdentity = this.#identities.get(endpoint);
-    if (knownIdentity !== undefined) return knownIdentity;
+  #getOrRequestMemberId(endpoint: Endpoint): Promise<bigint> {
+    const cachedMemberIdRequest = this.#identities.get(endpoint);
+    if (cachedMemberIdRequest !== undefined) return cachedMemberIdRequest;
     const request = this.#requestMemberId(endpoint);
     this.#identities.set(endpoint, request);
     request.catch(() => {
-      const forgetIdentity = () => {
+      const evictFailedRequest = () => {
         if (this.#identities.get(endpoint) === request) this.#identities.delete(endpoint);
       };
-      setTimeout(forgetIdentity, RETRY_AFTER_MS).unref();
+      setTimeout(evictFailedRequest, RETRY_AFTER_MS).unref();
     });
     return request;
   }

@@ -23,12 +23,12 @@ export function createMemberProbes(
   };
   return {
     // An error response also shows that the member is not frozen.
-    watched: () =>
+    probeWatchedMember: () =>
       requestMemberList(endpoint).then(
         () => true,
-        () => endpoint.answers === true,
+        () => endpoint.isResponsive === true,
       ),
-    others: () =>
+    listOtherVoterProbes: () =>
       (directory.members ?? [])
         .filter(({ id, isLearner }) => id !== member.id && !isLearner)
         .map(
@@ -38,9 +38,9 @@ export function createMemberProbes(
               throw error;
             }),
         ),
-    abandon(error) {
+    abandonWatchedMember(error) {
       session.preferred = respondingEndpoint;
-      directory.suspend(member, endpoint, error);
+      directory.suspendCallsToMember(member, endpoint, error);
     },
   };
 }

@@ -19,28 +19,28 @@ const FAILURE_BUDGET_MS = 2_000;
  * member that it first reached, so one connection is kept for each member. The caller closes them.
  *
  * @param options.first the member that the existing connection leads to
- * @param options.memberCount the search ends when it has found this many members, including `first`
+ * @param options.memberCount the search ends when it has found this many members, including `firstMemberId`
  * @returns the new connections by member id
  */
 export async function findMembersBehindLoadBalancer(options: {
-  readonly first: bigint;
+  readonly firstMemberId: bigint;
   readonly memberCount: number;
-  readonly connect: () => Endpoint;
-  readonly identify: (endpoint: Endpoint) => Promise<bigint>;
+  readonly createEndpoint: () => Endpoint;
+  readonly requestMemberId: (endpoint: Endpoint) => Promise<bigint>;
 }): Promise<Map<bigint, Endpoint>> {
-  const { first, memberCount, connect, identify } = options;
+  const { firstMemberId, memberCount, createEndpoint, requestMemberId } = options;
   const endpointsByMember = new Map<bigint, Endpoint>();
   const startedAt = performance.now();
   for (
-    let connections = 0;
-    connections < (endpointsByMember.size === 0 ? PROBES : MAX_CONNECTIONS);
-    connections++
+    let connectionCount = 0;
+    connectionCount < (endpointsByMember.size === 0 ? PROBES : MAX_CONNECTIONS);
+    connectionCount++
   ) {
     if (endpointsByMember.size + 1 >= memberCount) break;
-    const endpoint = connect();
+    const endpoint = createEndpoint();
     try {
-      const id = await identify(endpoint);
-      if (id === first || endpointsByMember.has(id)) endpoint.close();
+      const id = await requestMemberId(endpoint);
+      if (id === firstMemberId || endpointsByMember.has(id)) endpoint.close();
       else endpointsByMember.set(id, endpoint);
     } catch (error) {
       endpoint.close();

@@ -27,7 +27,7 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
   }
 
   async function put(value: string): Promise<bigint> {
-    const client = await cluster.client(await cluster.leader());
+    const client = await cluster.createClient(await cluster.waitForLeaderIndex());
     return client.put('/app/name', value);
   }
 
@@ -93,7 +93,7 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
 
   it('returns the status of each member, by member and by endpoint', async () => {
     const client = await connect();
-    const leader = cluster.members[(await cluster.leader())!]!.name;
+    const leader = cluster.members[(await cluster.waitForLeaderIndex())!]!.name;
     const members = await client.members();
     for (const [index, { name }] of cluster.members.entries()) {
       const member = named(name, members);
@@ -128,7 +128,7 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
         return client.hashKV(member, revision);
       }),
     );
-    const truth = await (await cluster.client(0)).hashKV(revision);
+    const truth = await (await cluster.createClient(0)).hashKV(revision);
     for (const { hash } of hashes) expect(hash).toBe(truth.hash);
     const learner = members.find(({ isLearner }) => isLearner)!;
     await expect(client.hashKV(learner, revision)).rejects.toMatchObject({ code: 'etcd.learner' });
@@ -138,7 +138,7 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
     const client = await connect();
     const first = await put('one');
     const second = await put('two');
-    await (await cluster.client(0)).compact(second);
+    await (await cluster.createClient(0)).compact(second);
     const member = named('member-1', await client.members());
     await expect(client.hashKV(member, first)).rejects.toMatchObject({ code: 'etcd.compacted' });
     await expect(client.hashKV(member, second + 1000n)).rejects.toMatchObject({
@@ -213,7 +213,7 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
   });
 
   it('is ranked with followers first, then the leader, then the learner', async () => {
-    const leader = cluster.members[(await cluster.leader())!]!.name;
+    const leader = cluster.members[(await cluster.waitForLeaderIndex())!]!.name;
     const ranked = await rankSnapshotSources(await connect());
     expect(ranked.map(({ member, reasons }) => [member.name === leader, reasons])).toEqual([
       [false, []],
@@ -265,7 +265,7 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
   });
 
   it('is ranked with a frozen voter and learner excluded', async () => {
-    const leader = (await cluster.leader())!;
+    const leader = (await cluster.waitForLeaderIndex())!;
     const [frozen, healthy] = [0, 1, 2].filter((index) => index !== leader) as [number, number];
     cluster.members[3]!.pause();
     cluster.members[frozen]!.pause();

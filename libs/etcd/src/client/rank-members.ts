@@ -74,19 +74,20 @@ function rankMember(
       order: [1, member.name, member.id],
     };
   }
-  const lag = highestRaftIndex > status.raftAppliedIndex ? highestRaftIndex - status.raftAppliedIndex : 0n;
+  const raftIndexLag =
+    highestRaftIndex > status.raftAppliedIndex ? highestRaftIndex - status.raftAppliedIndex : 0n;
   const drawbacks = {
     corrupt: hasAlarm(alarms, member, 'CORRUPT'),
     learner: status.isLearner || member.isLearner,
     leaderless: status.leader === undefined,
-    behind: lag > MAX_LAG_ENTRIES,
+    behind: raftIndexLag > MAX_LAG_ENTRIES,
     leads: status.leader === status.memberId,
   };
   const reasons = [
     drawbacks.corrupt && 'etcd has raised a CORRUPT alarm',
     drawbacks.learner && 'is a learner',
     drawbacks.leaderless && 'sees no leader',
-    drawbacks.behind && `is ${lag} entries behind`,
+    drawbacks.behind && `is ${raftIndexLag} entries behind`,
     drawbacks.leads && 'is the leader',
   ].filter((reason) => reason !== false);
   const drawbackScores = Object.values(drawbacks).map(Number);

@@ -11,7 +11,7 @@ describe('ReceivedBytes', () => {
     const received = new ReceivedBytes();
     const connect = (): net.Socket => {
       const socket = net.connect({ host: '127.0.0.1', port, allowHalfOpen: true });
-      received.add(socket);
+      received.trackSocket(socket);
       return socket;
     };
     const first = connect();

@@ -5,7 +5,7 @@ export class ReceivedBytes {
   readonly #open = new Set<Pick<Socket, 'bytesRead'>>();
   #closed = 0;
 
-  add(connection: Pick<Socket, 'bytesRead' | 'once'>): void {
+  trackSocket(connection: Pick<Socket, 'bytesRead' | 'once'>): void {
     this.#open.add(connection);
     connection.once('close', () => {
       this.#open.delete(connection);

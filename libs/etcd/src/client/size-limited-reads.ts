@@ -16,11 +16,11 @@ export async function* readKeysInBatches(
   keys: readonly Uint8Array[],
   revision: bigint,
 ): AsyncGenerator<readonly StoredKey[], void, undefined> {
-  const parts = Array.from({ length: Math.ceil(keys.length / MAX_TXN_OPS) }, (_, part) =>
+  const keyBatches = Array.from({ length: Math.ceil(keys.length / MAX_TXN_OPS) }, (_, part) =>
     keys.slice(part * MAX_TXN_OPS, (part + 1) * MAX_TXN_OPS),
   );
-  const readPart = (part: readonly Uint8Array[]) => readBatchUnlessTooLarge(session, part, revision);
-  for await (const { item, result } of mapInOrder(parts, READS_AT_ONCE, readPart)) {
+  const readKeyBatch = (part: readonly Uint8Array[]) => readBatchUnlessTooLarge(session, part, revision);
+  for await (const { item, result } of mapInOrder(keyBatches, READS_AT_ONCE, readKeyBatch)) {
     if (result !== undefined) yield result;
     else {
       const halfCount = item.length >> 1;
@@ -38,7 +38,7 @@ async function readBatchUnlessTooLarge(
 ): Promise<readonly StoredKey[] | undefined> {
   const request = { conditions: [], writes: [], reads: keys.map((key) => ({ key, revision })) };
   try {
-    const { found } = await session.callAny('read keys', TXN, request, { requireLeader: true });
+    const { found } = await session.callAnyEndpoint('read keys', TXN, request, { requireLeader: true });
     return found.filter((key) => key !== undefined);
   } catch (error) {
     if (!(error instanceof EtcdError) || !SIZE_LIMIT_CODES.includes(error.code) || keys.length === 1)

@@ -15,7 +15,7 @@ function framed(...fields: [number, FieldValue][]): Buffer {
 
 function decode(chunks: readonly Uint8Array[]): { decoder: SnapshotDecoder; bytes: Buffer } {
   const decoder = new SnapshotDecoder();
-  return { decoder, bytes: Buffer.concat(chunks.flatMap((chunk) => decoder.push(chunk))) };
+  return { decoder, bytes: Buffer.concat(chunks.flatMap((chunk) => decoder.extractBlobPieces(chunk))) };
 }
 
 function cut(stream: Buffer, lengths: readonly number[]): Buffer[] {
@@ -59,15 +59,17 @@ describe('the decoder of a snapshot stream', () => {
   it('reports the first message only when it is complete', () => {
     const stream = framed([2, 7n], [3, 'blob'], [4, '3.6.0']);
     const decoder = new SnapshotDecoder();
-    decoder.push(stream.subarray(0, -1));
+    decoder.extractBlobPieces(stream.subarray(0, -1));
     expect(decoder.first).toBeUndefined();
-    decoder.push(stream.subarray(-1));
+    decoder.extractBlobPieces(stream.subarray(-1));
     expect(decoder.first).toEqual({ blobBytes: 4, remaining: 7, version: '3.6.0' });
   });
 
   it('does not copy', () => {
     const stream = framed([2, 1n], [3, 'blob']);
-    expect(new SnapshotDecoder().push(stream).map(({ buffer }) => buffer)).toEqual([stream.buffer]);
+    expect(new SnapshotDecoder().extractBlobPieces(stream).map(({ buffer }) => buffer)).toEqual([
+      stream.buffer,
+    ]);
   });
 
   it('skips the header and fields that it does not know', () => {

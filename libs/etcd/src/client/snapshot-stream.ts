@@ -35,7 +35,7 @@ const STALL_TIMEOUT_MS = 60_000;
 interface SnapshotCall extends Call {
   /** The member's address, for use in messages. */
   readonly endpoint: string;
-  readonly describe: (status: GrpcStatus) => EtcdError;
+  readonly statusToError: (status: GrpcStatus) => EtcdError;
 }
 
 /**
@@ -63,11 +63,11 @@ class SnapshotReader {
   readonly #watchdog: ProgressWatchdog;
   readonly #settled = Promise.withResolvers<SnapshotResult>();
   readonly #abort = () => this.#fail(cancelledError(this.#options.signal!));
-  #over = false;
+  #isFinished = false;
   #start: SnapshotStart | undefined;
   /** Pieces buffered until the first message is complete. */
-  #early: Uint8Array[] = [];
-  #received = 0;
+  #piecesBeforeFirstMessage: Uint8Array[] = [];
+  #receivedBytes = 0;
   /** Set while the sink applies back-pressure. The stream can end meanwhile, before the sink has all pieces of the last chunk. */
   #pause: Promise<void> | undefined;
 
@@ -78,7 +78,7 @@ class SnapshotReader {
     this.result = this.#settled.promise;
     const { signal, stallTimeoutMs = STALL_TIMEOUT_MS } = options;
     this.#watchdog = new ProgressWatchdog(stallTimeoutMs, () =>
-      this.#fail(stalledError(call.endpoint, this.#received, stallTimeoutMs)),
+      this.#fail(stalledError(call.endpoint, this.#receivedBytes, stallTimeoutMs)),
     );
     call.answer.on('data', (chunk: Buffer) => this.#onData(chunk));
     void call.status.then((status) => this.#onStreamEnd(status));
@@ -87,18 +87,18 @@ class SnapshotReader {
   }
 
   #onData(chunk: Buffer): void {
-    if (this.#over) return;
+    if (this.#isFinished) return;
     try {
-      const pieces = this.#decoder.push(chunk);
+      const pieces = this.#decoder.extractBlobPieces(chunk);
       // A read error in the server can cause an endless run of empty blobs, which must not count as progress.
       if (pieces.length === 0) return;
       this.#watchdog.recordProgress();
-      for (const piece of pieces) this.#received += piece.length;
+      for (const piece of pieces) this.#receivedBytes += piece.length;
       if (this.#start !== undefined) {
         this.#passToSink(pieces, 0);
         return;
       }
-      this.#early.push(...pieces);
+      this.#piecesBeforeFirstMessage.push(...pieces);
       if (this.#decoder.first !== undefined) this.#onFirstMessage(this.#decoder.first);
     } catch (error) {
       this.#fail(error as Error);
@@ -107,8 +107,8 @@ class SnapshotReader {
 
   #onFirstMessage({ blobBytes, remaining, version }: SnapshotMessage): void {
     this.#start = { bytes: blobBytes + remaining + CHECKSUM_BYTES, storageVersion: version };
-    const pieces = this.#early;
-    this.#early = [];
+    const pieces = this.#piecesBeforeFirstMessage;
+    this.#piecesBeforeFirstMessage = [];
     const startResult = this.#options.onStart?.(this.#start);
     if (startResult === undefined) this.#passToSink(pieces, 0);
     else this.#pauseUntil(startResult, () => this.#passToSink(pieces, 0));
@@ -119,7 +119,7 @@ class SnapshotReader {
    * later.
    */
   #passToSink(pieces: readonly Uint8Array[], from: number): boolean {
-    for (let pieceIndex = from; pieceIndex < pieces.length && !this.#over; pieceIndex++) {
+    for (let pieceIndex = from; pieceIndex < pieces.length && !this.#isFinished; pieceIndex++) {
       const backpressure = this.#onBlob(pieces[pieceIndex]!);
       if (backpressure !== undefined) {
         this.#pauseUntil(backpressure, () => this.#passToSink(pieces, pieceIndex + 1));
@@ -134,7 +134,7 @@ class SnapshotReader {
     this.#watchdog.suspend();
     const resumeReading = () => {
       this.#pause = undefined;
-      if (this.#over) return;
+      if (this.#isFinished) return;
       this.#watchdog.resume();
       if (continuation()) this.#call.answer.resume();
     };
@@ -142,10 +142,10 @@ class SnapshotReader {
   }
 
   #onStreamEnd(status: GrpcStatus): void {
-    if (this.#over) return;
-    const receivedBytes = this.#received;
+    if (this.#isFinished) return;
+    const receivedBytes = this.#receivedBytes;
     if (status.code !== GRPC.OK) {
-      const error = this.#call.describe(status);
+      const error = this.#call.statusToError(status);
       this.#fail(receivedBytes === 0 ? error : interruptedError(error, receivedBytes));
     } else if (this.#start === undefined || receivedBytes !== this.#start.bytes) {
       this.#fail(endedEarlyError(this.#call.endpoint, receivedBytes, this.#start?.bytes));
@@ -164,7 +164,7 @@ class SnapshotReader {
   }
 
   #cleanUp(): void {
-    this.#over = true;
+    this.#isFinished = true;
     this.#watchdog.stop();
     this.#options.signal?.removeEventListener('abort', this.#abort);
   }
@@ -305,7 +305,7 @@ export class SnapshotDecoder {
    *
    * @throws EtcdError `etcd.bad-response`
    */
-  push(chunk: Uint8Array): Uint8Array[] {
+  extractBlobPieces(chunk: Uint8Array): Uint8Array[] {
     const pieces: Uint8Array[] = [];
     let offset = 0;
     while (offset < chunk.length) {

@@ -29,7 +29,7 @@ for (const tls of [undefined, 'server'] as const) {
 
     beforeAll(async () => {
       cluster = await EtcdCluster.start({ tls });
-      const filler = await cluster.client();
+      const filler = await cluster.createClient();
       const value = Buffer.alloc(1024 * 1024, 'etcd');
       for (let key = 0; key < DATABASE_BYTES / value.length; key++) await filler.put(`/app/${key}`, value);
       client = await connectEtcd({
@@ -225,7 +225,7 @@ describe('the snapshot stream of a faulty server', () => {
     const call = await endpoint.startStreamingCall(SNAPSHOT_PATH, Buffer.alloc(0), {});
     const describe = (status: GrpcStatus) => endpoint.toEtcdError(status);
     const options = { stallTimeoutMs: STALL_MS };
-    return readSnapshot({ ...call, endpoint: 'e:1', describe }, () => undefined, options);
+    return readSnapshot({ ...call, endpoint: 'e:1', statusToError: describe }, () => undefined, options);
   }
 
   it('fails as stalled if it contains only empty blobs', async () => {

@@ -1,4 +1,10 @@
-import { describeWith, EtcdCluster, freePorts, makeCertificates, requireEtcd } from '@etcd-kloset/testing';
+import {
+  describeWith,
+  EtcdCluster,
+  reserveFreePorts,
+  makeCertificates,
+  requireEtcd,
+} from '@etcd-kloset/testing';
 import { jest } from '@jest/globals';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import http from 'node:http';
@@ -61,7 +67,7 @@ describe('an endpoint without an etcd member', () => {
   });
 
   it('is reported if it refuses connections', async () => {
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     await expect(attempt([`127.0.0.1:${port}`])).rejects.toMatchObject({
       code: 'etcd.unreachable',
       retryable: true,
@@ -99,7 +105,7 @@ describe('an endpoint without an etcd member', () => {
   });
 
   it('is reported together with the others if all endpoints fail', async () => {
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const failed = await fastForward(attempt([`127.0.0.1:${port}`, silent])).catch((error: unknown) => error);
     expect(failed).toMatchObject({
       code: 'etcd.unreachable',
@@ -140,7 +146,7 @@ await describeWith(requireEtcd(), 'a member among endpoints that do not answer',
     const sockets: net.Socket[] = [];
     silent.on('connection', (socket) => sockets.push(socket.on('error', () => undefined)));
     await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const hanging = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
     const reported: string[] = [];
     const client = await connectEtcd({

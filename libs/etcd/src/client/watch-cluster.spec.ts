@@ -40,7 +40,7 @@ async function watch(
     }
     throw new EtcdError(asked.length < tells.length ? 'etcd.unreachable' : 'etcd.compacted', 'failed');
   }
-  const cluster = { members: () => Promise.resolve(MEMBERS), watch: member };
+  const cluster = { listRankedMembers: () => Promise.resolve(MEMBERS), watch: member };
   try {
     for await (const { revision } of watchCluster(cluster, { from: 5n })) reported.push(revision);
   } catch (error) {
@@ -72,7 +72,7 @@ describe('a watch of a cluster', () => {
       if (waited.length < 4) throw new EtcdError('etcd.stalled', 'failed', { retryable: true });
       throw new EtcdError('etcd.compacted', 'failed');
     }
-    const cluster = { members: () => Promise.resolve(MEMBERS), watch: member };
+    const cluster = { listRankedMembers: () => Promise.resolve(MEMBERS), watch: member };
     const watching = watchCluster(cluster, { from: 5n, lagTimeoutMs: 10 });
     await watching.next();
     await expect(watching.next()).rejects.toMatchObject({ code: 'etcd.compacted' });
@@ -91,7 +91,10 @@ describe('a watch of a cluster', () => {
       const events = [{ revision: from, isDelete: false, keyValue: Buffer.alloc(1) }];
       yield await Promise.resolve({ revision: from, events });
     }
-    const watching = watchCluster({ members: () => Promise.resolve(MEMBERS), watch: member }, { from: 5n });
+    const watching = watchCluster(
+      { listRankedMembers: () => Promise.resolve(MEMBERS), watch: member },
+      { from: 5n },
+    );
     expect((await watching.next()).value).toMatchObject({ revision: 5n });
     await expect(watching.next()).rejects.toMatchObject({ code: 'etcd.compacted' });
     expect(asked).toEqual([false, true, false]);

@@ -13,7 +13,7 @@ import {
 
 interface WatchedCluster {
   /** Returns the members, best first. */
-  readonly members: () => Promise<readonly RankedMember[]>;
+  readonly listRankedMembers: () => Promise<readonly RankedMember[]>;
   readonly watch: (member: Member, options: MemberWatchOptions) => AsyncIterable<WatchedRevision>;
 }
 
@@ -41,13 +41,13 @@ export async function* watchCluster(
   let { from } = options;
   let lastRevision: WatchedRevision | undefined;
   let lagTimeoutMs = initialLagTimeoutMs;
-  let fragments = false;
+  let usesFragments = false;
   let interruption: { readonly member: Member | undefined; readonly error: EtcdError } | undefined;
-  for (let failures = 0; ; failures++) {
+  for (let failureCount = 0; ; failureCount++) {
     let member: Member | undefined;
     const startedAt = performance.now();
     try {
-      member = chooseMember(await unlessCancelled(cluster.members(), signal), failedMembers);
+      member = chooseMember(await unlessCancelled(cluster.listRankedMembers(), signal), failedMembers);
       if (interruption !== undefined) {
         await options.beforeResume?.();
         if (interruption.member !== undefined && interruption.member.id !== member.id)
@@ -61,33 +61,34 @@ export async function* watchCluster(
         from,
         before: previousKeyValues,
         lagTimeoutMs,
-        fragments,
+        fragments: usesFragments,
         mayStartAtCompaction,
       };
       for await (const watchedRevision of cluster.watch(member, watchOptions)) {
         if (watchedRevision.events.length > 0) {
           from = watchedRevision.revision + 1n;
           lastRevision = watchedRevision;
-          failures = 0;
+          failureCount = 0;
           failedMembers.clear();
           lagTimeoutMs = initialLagTimeoutMs;
         }
         yield watchedRevision;
       }
-      fragments = false;
+      usesFragments = false;
     } catch (error) {
       if (signal?.aborted === true) throw cancelledError(signal);
-      if (getErrorCode(error) === 'etcd.too-much' && !fragments) {
-        fragments = true;
+      if (getErrorCode(error) === 'etcd.too-much' && !usesFragments) {
+        usesFragments = true;
         continue;
       }
       // On an idle cluster no new revision resets the failure count. A long-lasting watch therefore resets it, so that
       // occasional disconnections do not add up.
-      if (performance.now() - startedAt > LASTING_MS && getErrorCode(error) !== 'etcd.stalled') failures = 0;
+      if (performance.now() - startedAt > LASTING_MS && getErrorCode(error) !== 'etcd.stalled')
+        failureCount = 0;
       // Increase the timeout after a stall, because a busy member may take a long time to send a backlog of large
       // revisions, and starts over with each new watch.
       if (getErrorCode(error) === 'etcd.stalled') lagTimeoutMs *= 2;
-      const retryDelayMs = PAUSES_MS[failures];
+      const retryDelayMs = PAUSES_MS[failureCount];
       if (!isTemporary(error) || retryDelayMs === undefined) throw error;
       interruption ??= { member, error };
       if (member !== undefined) failedMembers.add(member.id);

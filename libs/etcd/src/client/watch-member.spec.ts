@@ -42,9 +42,13 @@ async function watch(
     answer: answer(),
     status: ended.promise,
     cancel: () => ended.resolve({ code: GRPC.CANCELLED, details: 'given up' }),
-    describe: ({ details }) => new EtcdError('etcd.failed', details),
+    statusToError: ({ details }) => new EtcdError('etcd.failed', details),
     revision: clusterRevision,
-    probes: { watched: () => Promise.resolve(true), others: () => [], abandon: () => undefined },
+    probes: {
+      probeWatchedMember: () => Promise.resolve(true),
+      listOtherVoterProbes: () => [],
+      abandonWatchedMember: () => undefined,
+    },
   };
   const reported: [bigint, number][] = [];
   const revisionNow = () => Promise.resolve(clusterRevision);

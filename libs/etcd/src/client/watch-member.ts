@@ -59,7 +59,7 @@ export interface WatchCall {
   readonly answer: AsyncIterable<Buffer>;
   readonly status: Promise<GrpcStatus>;
   readonly cancel: () => void;
-  readonly describe: (status: GrpcStatus) => EtcdError;
+  readonly statusToError: (status: GrpcStatus) => EtcdError;
   /** The cluster's revision just before the watch started. */
   readonly revision: bigint;
   readonly probes: MemberProbes;
@@ -77,13 +77,13 @@ const MAX_MESSAGE_BYTES = 64 * 1024 * 1024;
 /**
  * Yields every revision from `options.from` as one member delivers it, until the watch fails.
  *
- * @param start starts a watch at a revision
- * @param clusterRevision returns the cluster's linearizable revision
+ * @param startWatch starts a watch at a revision
+ * @param readClusterRevision returns the cluster's linearizable revision
  * @throws EtcdError `etcd.too-much` if a response is too long and has to be requested in fragments
  */
 export async function* watchMember(
-  start: (from: bigint) => Promise<WatchCall>,
-  clusterRevision: () => Promise<bigint>,
+  startWatch: (from: bigint) => Promise<WatchCall>,
+  readClusterRevision: () => Promise<bigint>,
   options: MemberWatchOptions,
 ): AsyncGenerator<WatchedRevision, void, undefined> {
   const {
@@ -95,10 +95,10 @@ export async function* watchMember(
   } = options;
   // Some etcd releases omit deletions at the compaction revision itself. Start one revision earlier, so that the watch
   // fails if `from` is the compaction revision.
-  const call = await start(from > 1n && options.mayStartAtCompaction !== true ? from - 1n : from);
-  const { endpoint, answer, cancel, probes } = call;
-  const position = new WatchProgress(from, previousKeyValues);
-  const watchEnd = new AbortController();
+  const call = await startWatch(from > 1n && options.mayStartAtCompaction !== true ? from - 1n : from);
+  const { endpoint, answer: responseStream, cancel, probes } = call;
+  const watchProgress = new WatchProgress(from, previousKeyValues);
+  const watchEndController = new AbortController();
   let failure: EtcdError | undefined;
   signal?.addEventListener('abort', cancel, { once: true });
   try {
@@ -109,30 +109,36 @@ export async function* watchMember(
       );
     }
     const cancelLaggingWatch = (): void => {
-      failure ??= laggingError(endpoint, position.last, lagTimeoutMs);
+      failure ??= laggingError(endpoint, watchProgress.last, lagTimeoutMs);
       cancel();
     };
-    const lagOptions = { clusterRevision, onClusterRevision, timeoutMs: lagTimeoutMs };
-    waitUntilMemberLags(position, lagOptions, watchEnd.signal).then(cancelLaggingWatch, () => undefined);
+    const lagOptions = { readClusterRevision, onClusterRevision, timeoutMs: lagTimeoutMs };
+    waitUntilMemberLags(watchProgress, lagOptions, watchEndController.signal).then(
+      cancelLaggingWatch,
+      () => undefined,
+    );
     const abandonFrozenMember = (error: EtcdError): void => {
       failure = error;
-      probes.abandon(error);
+      probes.abandonWatchedMember(error);
       cancel();
     };
-    waitUntilMemberFreezes(endpoint, probes, () => position.heardAt, watchEnd.signal).then(
+    waitUntilMemberFreezes(endpoint, probes, () => watchProgress.heardAt, watchEndController.signal).then(
       abandonFrozenMember,
       () => undefined,
     );
-    for await (const message of readMessages(position.trackArrivals(answer), MAX_MESSAGE_BYTES)) {
+    for await (const message of readMessages(
+      watchProgress.trackArrivals(responseStream),
+      MAX_MESSAGE_BYTES,
+    )) {
       const response = decodeWatchResponse(message);
       if (response.compactRevision > 0n) throw compactedError(endpoint, from, response.compactRevision);
       if (response.isCanceled) {
-        throw call.describe({ code: GRPC.UNKNOWN, details: response.cancelReason });
+        throw call.statusToError({ code: GRPC.UNKNOWN, details: response.cancelReason });
       }
-      for (const completeRevision of position.addResponse(response)) {
-        position.isAwaited = false;
+      for (const completeRevision of watchProgress.addResponse(response)) {
+        watchProgress.isWaitingForMember = false;
         yield completeRevision;
-        position.isAwaited = true;
+        watchProgress.isWaitingForMember = true;
         if (
           options.fragments === true &&
           completeRevision.events.length > 0 &&
@@ -141,9 +147,9 @@ export async function* watchMember(
           return;
       }
     }
-    throw failure ?? call.describe(await call.status);
+    throw failure ?? call.statusToError(await call.status);
   } finally {
-    watchEnd.abort();
+    watchEndController.abort();
     signal?.removeEventListener('abort', cancel);
     cancel();
   }
@@ -154,7 +160,7 @@ class WatchProgress {
   /** The last revision for which an event has arrived. */
   last: bigint;
   /** True while the watch is waiting for the member, and false while it is waiting for its consumer. */
-  isAwaited = true;
+  isWaitingForMember = true;
   #receivedAt = performance.now();
   readonly #from: bigint;
   /** The changes of revision `from - 1` that have not been matched yet, or undefined if they are unknown. */
@@ -175,7 +181,7 @@ class WatchProgress {
 
   /** The `performance.now()` since which the watch has been waiting for the member's next bytes. */
   get heardAt(): number {
-    return this.isAwaited ? this.#receivedAt : performance.now();
+    return this.isWaitingForMember ? this.#receivedAt : performance.now();
   }
 
   /** Records the arrival time of each chunk of the stream, because one large response can take long to arrive. */
@@ -222,7 +228,7 @@ class WatchProgress {
    * Returns the member's own revision if it sent events since the last call, and otherwise the last revision
    * received.
    */
-  reachedRevision(): bigint {
+  takeReachedRevision(): bigint {
     const reachedRevision = this.#memberRevision ?? this.last;
     this.#memberRevision = undefined;
     return reachedRevision;
@@ -230,7 +236,7 @@ class WatchProgress {
 }
 
 interface LagCheck extends Pick<WatchOptions, 'onClusterRevision'> {
-  readonly clusterRevision: () => Promise<bigint>;
+  readonly readClusterRevision: () => Promise<bigint>;
   readonly timeoutMs: number;
 }
 
@@ -238,20 +244,20 @@ interface LagCheck extends Pick<WatchOptions, 'onClusterRevision'> {
  * Resolves when the member lags. Each check reads the cluster's revision and gives the member `timeoutMs` to reach it.
  */
 async function waitUntilMemberLags(
-  position: WatchProgress,
-  { clusterRevision, onClusterRevision, timeoutMs }: LagCheck,
+  watchProgress: WatchProgress,
+  { readClusterRevision, onClusterRevision, timeoutMs }: LagCheck,
   signal: AbortSignal,
 ): Promise<void> {
-  const settleMs = Math.min(SETTLE_MS, timeoutMs);
+  const reportDelayMs = Math.min(SETTLE_MS, timeoutMs);
   for (;;) {
-    const { last: lastRevision } = position;
-    const time = new Date();
+    const { last: lastRevision } = watchProgress;
+    const revisionRequestedAt = new Date();
     // Ignore failures: without a quorum, the member cancels the watch itself.
-    const targetRevision = await clusterRevision().catch(() => 0n);
-    await sleep(settleMs, undefined, { signal });
-    if (targetRevision >= lastRevision) onClusterRevision?.(targetRevision, time);
-    await sleep(timeoutMs - settleMs, undefined, { signal });
-    if (position.reachedRevision() < targetRevision && position.isAwaited) return;
+    const targetRevision = await readClusterRevision().catch(() => 0n);
+    await sleep(reportDelayMs, undefined, { signal });
+    if (targetRevision >= lastRevision) onClusterRevision?.(targetRevision, revisionRequestedAt);
+    await sleep(timeoutMs - reportDelayMs, undefined, { signal });
+    if (watchProgress.takeReachedRevision() < targetRevision && watchProgress.isWaitingForMember) return;
   }
 }
 

@@ -67,7 +67,7 @@ await describeWith(requireEtcd(), 'a watch of a cluster of three', () => {
   async function watched(client: EtcdClient): Promise<{ member: EtcdMember; writer: Writer }> {
     const [best] = await rankSnapshotSources(client);
     const index = cluster.members.findIndex(({ name }) => name === best!.member.name);
-    return { member: cluster.members[index]!, writer: await cluster.client((index + 1) % 3) };
+    return { member: cluster.members[index]!, writer: await cluster.createClient((index + 1) % 3) };
   }
 
   async function put(writer: Writer, times = 20): Promise<bigint> {
@@ -112,7 +112,7 @@ await describeWith(requireEtcd(), 'a watch of a cluster of three', () => {
     const next = follower.reach((await client.status(member.endpoint)).revision + 1n);
     while ((await client.status(member.endpoint)).leader !== undefined) await sleep(50);
     await Promise.all(others.map((each) => each.start()));
-    await put(await cluster.client(0), 1);
+    await put(await cluster.createClient(0), 1);
     await next;
     await follower.stop();
   });
@@ -125,7 +125,7 @@ for (const version of ETCD_VERSIONS) {
 
     beforeAll(async () => {
       cluster = await EtcdCluster.start({ version });
-      writer = await cluster.client();
+      writer = await cluster.createClient();
     });
 
     afterAll(() => cluster.stop());
@@ -230,7 +230,7 @@ for (const version of ETCD_VERSIONS) {
     it('renews the token when it starts and after a restart of the member', async () => {
       const auth = { user: ROOT.name, password: ROOT.password };
       const client = await connect(cluster, { auth, tls: { caFile: cluster.certificates!.ca } });
-      const writer = await cluster.client();
+      const writer = await cluster.createClient();
       const from = await writer.put('key', '1');
       const first = new Follower(client, { from });
       await first.reach(from);

@@ -1,5 +1,5 @@
 import { TOO_LARGE_REMARK } from '@etcd-kloset/kubernetes';
-import { shellCommand } from '@etcd-kloset/snapshot-io';
+import { formatShellCommand } from '@etcd-kloset/snapshot-io';
 import { type ExportedFile } from './export-objects.ts';
 
 /** Where kubectl finds exported manifests, as its arguments. */
@@ -17,12 +17,17 @@ export function buildApplyCommands(
   files: readonly Pick<ExportedFile, 'path' | 'remarks'>[],
   location: ManifestLocation,
 ): string[] {
-  const isLarge = files.some(({ remarks }) => remarks.includes(TOO_LARGE_REMARK));
-  const hasDefinitions = files.some(({ path }) => path.includes('-customresourcedefinitions.'));
+  const hasOversizedManifest = files.some(({ remarks }) => remarks.includes(TOO_LARGE_REMARK));
+  const hasCrds = files.some(({ path }) => path.includes('-customresourcedefinitions.'));
   const formatApplyCommand = (source: readonly string[]): string =>
-    shellCommand(['kubectl', 'apply', ...(isLarge ? ['--server-side', '--force-conflicts'] : []), ...source]);
+    formatShellCommand([
+      'kubectl',
+      'apply',
+      ...(hasOversizedManifest ? ['--server-side', '--force-conflicts'] : []),
+      ...source,
+    ]);
   return [
-    ...(hasDefinitions
+    ...(hasCrds
       ? [formatApplyCommand(location.definitions), 'kubectl wait --for condition=Established crd --all']
       : []),
     formatApplyCommand(location.all),

@@ -84,7 +84,7 @@ export class ChangeLogVersions {
    * @param next the following snapshot; versions after its compaction revision are omitted because it
    * contains them
    */
-  async versions(
+  async readKeyVersionsSince(
     key: Uint8Array,
     since: SnapshotSummary,
     next: SnapshotSummary | undefined,
@@ -92,7 +92,7 @@ export class ChangeLogVersions {
   ): Promise<readonly RowEntry[]> {
     const endRevision = next?.compactRevision ?? Infinity;
     const versions: RowEntry[] = [];
-    for await (const segment of this.segments(since, endRevision, signal)) {
+    for await (const segment of this.iterateSegmentKeysSince(since, endRevision, signal)) {
       for (const { row } of iterateRowsOfKey(segment.index, decodeLatin1(key))) {
         if (row.main <= segment.after || row.main > segment.to) continue;
         versions.push(new RowEntry(row, segment.head.digest, row.key));
@@ -106,7 +106,7 @@ export class ChangeLogVersions {
    * Yields the keys written after the snapshot `since` and up to `revision`. It stops at the first gap or
    * unreadable segment.
    */
-  async *segments(
+  async *iterateSegmentKeysSince(
     since: SnapshotSummary,
     revision: number,
     signal: AbortSignal | undefined,
@@ -130,7 +130,7 @@ export class ChangeLogVersions {
       );
       yield {
         head,
-        index: openedChunk.index(),
+        index: openedChunk.decryptIndex(),
         after: afterRevision,
         to: Math.min(revision, reachedRevision, head.to),
       };
@@ -139,7 +139,7 @@ export class ChangeLogVersions {
   }
 
   /** Returns when a revision of a snapshot's timeline was written, unless the follower missed it or received it late. */
-  writeTime({ id }: SnapshotSummary, revision: number): Date | undefined {
+  findWriteTime({ id }: SnapshotSummary, revision: number): Date | undefined {
     const hasWriteTime = ({ after, to, writeTimes }: SegmentOutline): boolean =>
       after < revision && revision <= to && writeTimes !== '';
     if (

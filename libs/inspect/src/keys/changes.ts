@@ -64,26 +64,26 @@ export async function* iterateChangesBetween(
   after: KeyView,
   options: ChangesOptions,
 ): AsyncGenerator<Change> {
-  const { opener, withNoise = false, onNoise } = options;
+  const { opener: decryptor, withNoise = false, onNoise } = options;
   const prefixes = listKubernetesPrefixes(before, after);
-  const differences = compareViews(before, after, withoutNoisyKeys(prefixes, options));
+  const differences = compareViews(before, after, buildNoiseFilteringOptions(prefixes, options));
   for await (const difference of differences) {
-    const [oldValue, now] = [
-      decodeFoundValue(difference.before, opener),
-      decodeFoundValue(difference.after, opener),
+    const [oldValue, newValue] = [
+      decodeValueIfPresent(difference.before, decryptor),
+      decodeValueIfPresent(difference.after, decryptor),
     ];
-    if (!withNoise && isOnlyNoise(oldValue?.content, now?.content)) {
+    if (!withNoise && differsOnlyInNoisyFields(oldValue?.content, newValue?.content)) {
       onNoise?.('object');
       continue;
     }
     const key = (difference.before ?? difference.after)!.entry.latin1;
-    const shownContent = (now ?? oldValue)!.content;
+    const shownContent = (newValue ?? oldValue)!.content;
     yield {
-      change: oldValue === undefined ? 'added' : now === undefined ? 'removed' : 'changed',
+      change: oldValue === undefined ? 'added' : newValue === undefined ? 'removed' : 'changed',
       key,
       place: parseObjectKey(key, prefixes),
       before: oldValue,
-      after: now,
+      after: newValue,
       lookAfter:
         shownContent.is === 'object' ? findExternalStateAdvice(shownContent.object.object) : undefined,
     };
@@ -91,7 +91,7 @@ export async function* iterateChangesBetween(
 }
 
 /** Lists the entries whose values `iterateChangesBetween` may read, so that a caller can thaw their chunks first. */
-export function listEntriesForChanges(
+export function listEntriesToThawForChanges(
   before: KeyView,
   after: KeyView,
   options: Omit<ChangesOptions, 'opener' | 'onNoise'>,
@@ -99,7 +99,7 @@ export function listEntriesForChanges(
   return listEntriesForComparison(
     before,
     after,
-    withoutNoisyKeys(listKubernetesPrefixes(before, after), options),
+    buildNoiseFilteringOptions(listKubernetesPrefixes(before, after), options),
   );
 }
 
@@ -107,7 +107,7 @@ function listKubernetesPrefixes(...views: readonly KeyView[]): readonly string[]
   return [...new Set(views.flatMap(({ kubernetes }) => kubernetes))];
 }
 
-function withoutNoisyKeys(
+function buildNoiseFilteringOptions(
   prefixes: readonly string[],
   { prefix, signal, isWanted, withNoise = false, onNoise }: Omit<ChangesOptions, 'opener'>,
 ): CompareOptions {
@@ -125,29 +125,33 @@ function withoutNoisyKeys(
   };
 }
 
-function decodeFoundValue(
+function decodeValueIfPresent(
   keyWithValue: KeyWithValue | undefined,
-  opener: ValueDecryptor,
+  decryptor: ValueDecryptor,
 ): ReadValue | undefined {
   return (
     keyWithValue && {
       bytes: keyWithValue.value,
-      content: decryptAndDecodeValue(keyWithValue.entry.key, keyWithValue.value, opener),
+      content: decryptAndDecodeValue(keyWithValue.entry.key, keyWithValue.value, decryptor),
     }
   );
 }
 
 /** Compares decrypted objects, because Kubernetes may have re-encrypted an object without changing it. */
-function isOnlyNoise(before: Content | undefined, after: Content | undefined): boolean {
+function differsOnlyInNoisyFields(before: Content | undefined, after: Content | undefined): boolean {
   if (before?.is !== 'object' || after?.is !== 'object') return false;
   return isDeepStrictEqual(withoutNoise(before.object.object), withoutNoise(after.object.object));
 }
 
 /** Decrypts a value if necessary, and decodes it as a Kubernetes object or as text where possible. */
-export function decryptAndDecodeValue(key: Uint8Array, value: Uint8Array, opener: ValueDecryptor): Content {
+export function decryptAndDecodeValue(
+  key: Uint8Array,
+  value: Uint8Array,
+  decryptor: ValueDecryptor,
+): Content {
   let plaintext = value;
   try {
-    plaintext = opener.decrypt(key, value);
+    plaintext = decryptor.decrypt(key, value);
   } catch (error) {
     if (!(error instanceof KubernetesError)) throw error;
     return { is: 'bytes', what: error.message };

@@ -22,11 +22,11 @@ function fakeView(keys: Keys, isLive = false): KeyView & { readonly asked: strin
         yield await Promise.resolve([{ ...numbers, latin1, key: Buffer.from(latin1, 'latin1'), valueSize }]);
       }
     },
-    async read(entries: readonly KeyEntry[], take) {
+    async readValues(entries: readonly KeyEntry[], take) {
       asked.push(...entries.map(({ latin1 }) => latin1));
       for (const [at, { latin1 }] of entries.entries()) await take(at, Buffer.from(keys[latin1]!));
     },
-    versions: () => Promise.resolve([]),
+    listKeyVersions: () => Promise.resolve([]),
     close: () => Promise.resolve(),
   };
 }

@@ -73,8 +73,8 @@ async function* mergeByKey(a: KeyView, b: KeyView, range: KeyRange): AsyncGenera
   const [leftCursor, rightCursor] = [new EntryCursor(a, range), new EntryCursor(b, range)];
   try {
     for (;;) {
-      const beforeEntry = leftCursor.current ?? (await leftCursor.next());
-      const afterEntry = rightCursor.current ?? (await rightCursor.next());
+      const beforeEntry = leftCursor.current ?? (await leftCursor.loadCurrentEntry());
+      const afterEntry = rightCursor.current ?? (await rightCursor.loadCurrentEntry());
       if (beforeEntry === undefined && afterEntry === undefined) return;
       const sortsFirst = (first: KeyEntry | undefined, second: KeyEntry | undefined): boolean =>
         first !== undefined && (second === undefined || first.latin1 <= second.latin1);
@@ -82,12 +82,12 @@ async function* mergeByKey(a: KeyView, b: KeyView, range: KeyRange): AsyncGenera
         before: sortsFirst(beforeEntry, afterEntry) ? beforeEntry : undefined,
         after: sortsFirst(afterEntry, beforeEntry) ? afterEntry : undefined,
       };
-      if (pair.before !== undefined) leftCursor.step();
-      if (pair.after !== undefined) rightCursor.step();
+      if (pair.before !== undefined) leftCursor.advance();
+      if (pair.after !== undefined) rightCursor.advance();
       yield pair;
     }
   } finally {
-    await Promise.all([leftCursor.end(), rightCursor.end()]);
+    await Promise.all([leftCursor.close(), rightCursor.close()]);
   }
 }
 
@@ -105,12 +105,12 @@ class EntryCursor {
     return this.#block[this.#at];
   }
 
-  step(): void {
+  advance(): void {
     this.#at++;
   }
 
   /** Returns undefined after the last entry. */
-  async next(): Promise<KeyEntry | undefined> {
+  async loadCurrentEntry(): Promise<KeyEntry | undefined> {
     while (this.current === undefined) {
       const nextBlock = await this.#blocks.next();
       if (nextBlock.done === true) return undefined;
@@ -120,7 +120,7 @@ class EntryCursor {
     return this.current;
   }
 
-  async end(): Promise<void> {
+  async close(): Promise<void> {
     await this.#blocks.return?.();
   }
 }
@@ -146,21 +146,21 @@ async function* compareBatch(
       endIndex++
     )
       bytes += estimateBeforeAndAfterValueBytes(remainingPairs[endIndex]!);
-    const part = remainingPairs.slice(startIndex, endIndex);
-    const [oldValues, now] = await Promise.all([
+    const pairBatch = remainingPairs.slice(startIndex, endIndex);
+    const [oldValues, newValues] = await Promise.all([
       loadValues(
         before,
-        part.map((pair) => pair.before),
+        pairBatch.map((pair) => pair.before),
         signal,
       ),
       loadValues(
         after,
-        part.map((pair) => pair.after),
+        pairBatch.map((pair) => pair.after),
         signal,
       ),
     ]);
-    for (let i = 0; i < part.length; i++) {
-      const difference = { before: oldValues[i], after: now[i] };
+    for (let i = 0; i < pairBatch.length; i++) {
+      const difference = { before: oldValues[i], after: newValues[i] };
       if (!hasEqualValues(difference)) yield difference;
     }
   }
@@ -209,12 +209,15 @@ async function dropKeysWithEqualValueHashes(
     });
     return hashes;
   };
-  const [oldHashes, now] = await Promise.all([hashValues(before, 'before'), hashValues(after, 'after')]);
+  const [oldHashes, newHashes] = await Promise.all([
+    hashValues(before, 'before'),
+    hashValues(after, 'after'),
+  ]);
   return pairs.filter((pair, i) => {
     const [startOffset, endOffset] = [i * HASH_BYTES, (i + 1) * HASH_BYTES];
     return (
       !mayHaveEqualValues(pair) ||
-      oldHashes.compare(now, startOffset, endOffset, startOffset, endOffset) !== 0
+      oldHashes.compare(newHashes, startOffset, endOffset, startOffset, endOffset) !== 0
     );
   });
 }
@@ -228,7 +231,7 @@ async function readSparseValues(
 ): Promise<void> {
   const presentIndexes = entries.flatMap((entry, at) => (entry === undefined ? [] : [at]));
   if (presentIndexes.length === 0) return;
-  await view.read(
+  await view.readValues(
     presentIndexes.map((at) => entries[at]!),
     (i, value) => take(presentIndexes[i]!, value),
     signal,

@@ -77,7 +77,7 @@ export class DatabaseFile {
 
   /** Scans all rows once to build the key index. */
   buildKeyIndex({ signal }: ViewOptions): Promise<FileIndex> {
-    return this.#readConsistently(async () => {
+    return this.#readOrFailIfFileChanged(async () => {
       const { ino, dev } = await this.#handle.stat({ bigint: true });
       const database = BoltFile.open(fileSource(this.#handle.fd, this.#size));
       this.#transaction = database.meta.txid;
@@ -106,7 +106,7 @@ export class DatabaseFile {
 
   async #indexRows(bucket: BoltBucket, signal: AbortSignal | undefined): Promise<RowsIndex> {
     const batch = new RowBatch();
-    const classes = new KubernetesRows();
+    const rowClassifier = new KubernetesRows();
     const seenClasses = new Set<number>();
     const keyBounds = { keyStart: 0, keyEnd: 0 };
     const yieldIfDue = createEventLoopYielder(signal);
@@ -128,32 +128,38 @@ export class DatabaseFile {
           throw this.undecodableError('it has a row whose key is not an etcd revision');
         lastRevision = readMainRevision(bytes, start);
         if (findUserKey(bytes, valueStart, end, keyBounds))
-          seenClasses.add(classes.classify(bytes, keyBounds.keyStart, keyBounds.keyEnd, valueStart, end));
-        batch.add(end - start, valueStart - start === TOMBSTONE_KEY_SIZE);
+          seenClasses.add(
+            rowClassifier.classify(bytes, keyBounds.keyStart, keyBounds.keyEnd, valueStart, end),
+          );
+        batch.addRowMetadata(end - start, valueStart - start === TOMBSTONE_KEY_SIZE);
       }
-      batch.copy(bytes.subarray(firstKeyOffset, page!.valueEnd(count - 1)));
-      const pause = yieldIfDue();
-      if (pause !== undefined) await pause;
+      batch.appendRowBytes(bytes.subarray(firstKeyOffset, page!.valueEnd(count - 1)));
+      const eventLoopYield = yieldIfDue();
+      if (eventLoopYield !== undefined) await eventLoopYield;
     }
-    const prefixes = [...seenClasses].flatMap((number) => classes.classes[number]!.prefix ?? []);
+    const prefixes = [...seenClasses].flatMap((number) => rowClassifier.classes[number]!.prefix ?? []);
     return { chunks: batch.finish(), lastRevision, kubernetes: [...new Set(prefixes)].sort() };
   }
 
   /** Reads the values of the entries in file order. */
-  read(entries: readonly KeyEntry[], take: ValueCallback, signal: AbortSignal | undefined): Promise<void> {
+  readValues(
+    entries: readonly KeyEntry[],
+    take: ValueCallback,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
     const sortedEntries = entries
       .map((entry, at) => ({ entry: asRowEntry(entry), at }))
       .sort((a, b) => a.entry.modRevision - b.entry.modRevision || a.entry.sub - b.entry.sub);
-    return this.#readConsistently(async () => {
+    return this.#readOrFailIfFileChanged(async () => {
       const source = fileSource(this.#handle.fd, this.#size);
       const fields = createEmptyFields();
-      for (const { entry, at } of sortedEntries) {
+      for (const { entry, at: requestIndex } of sortedEntries) {
         signal?.throwIfAborted();
         const { id, position, bytes } = this.#leaves[findLeafIndex(this.#leaves, entry)]!;
         const page = LeafPage.parse(source.read(position, bytes), id === 0 ? undefined : id);
         const row = page.value(findRowIndex(page, entry));
         parseCanonicalKeyValue(row, 0, row.length, fields);
-        await take(at, new Uint8Array(row.subarray(fields.valueStart, fields.valueEnd)));
+        await take(requestIndex, new Uint8Array(row.subarray(fields.valueStart, fields.valueEnd)));
       }
     });
   }
@@ -163,9 +169,10 @@ export class DatabaseFile {
    * content.
    */
   async warnOnBadChecksum({ needsChecksum, warn, signal }: ViewFileOptions): Promise<void> {
-    const state = await verifyTrailingChecksum(this.#handle, this.#size, signal);
-    if (state === 'absent' && needsChecksum === true) warn?.(`${this.#file} ends before its checksum`);
-    if (state === 'wrong')
+    const checksumStatus = await verifyTrailingChecksum(this.#handle, this.#size, signal);
+    if (checksumStatus === 'absent' && needsChecksum === true)
+      warn?.(`${this.#file} ends before its checksum`);
+    if (checksumStatus === 'wrong')
       warn?.(
         `${this.#file} is corrupt: its content does not match its trailing SHA-256. The output may be wrong`,
       );
@@ -187,10 +194,10 @@ export class DatabaseFile {
    * the newest transaction but may reuse those of older ones, so the result is valid only if the transaction
    * id is unchanged.
    */
-  async #readConsistently<T>(read: () => Promise<T>): Promise<T> {
+  async #readOrFailIfFileChanged<T>(read: () => Promise<T>): Promise<T> {
     let failure: { readonly error: unknown } | undefined;
     const result = await read().catch((error: unknown) => void (failure = { error }));
-    if (this.#transaction !== undefined && (await this.#readNewestTransaction()) !== this.#transaction) {
+    if (this.#transaction !== undefined && (await this.#readNewestTransactionId()) !== this.#transaction) {
       throw new SnapshotOperationError(
         'look.in-use',
         `etcd is writing to ${this.#file} while it is being read`,
@@ -207,11 +214,11 @@ export class DatabaseFile {
     return result as T;
   }
 
-  async #readNewestTransaction(): Promise<bigint | undefined> {
-    const head = Buffer.alloc(Math.min(META_AREA_BYTES, this.#size));
-    await this.#handle.read(head, 0, head.length, 0);
+  async #readNewestTransactionId(): Promise<bigint | undefined> {
+    const metaPageBytes = Buffer.alloc(Math.min(META_AREA_BYTES, this.#size));
+    await this.#handle.read(metaPageBytes, 0, metaPageBytes.length, 0);
     try {
-      return readMeta(head).txid;
+      return readMeta(metaPageBytes).txid;
     } catch {
       return undefined;
     }
@@ -229,13 +236,13 @@ class RowBatch {
   #tombstones: number[] = [];
   #values = Buffer.allocUnsafe(0);
 
-  add(length: number, isTombstone: boolean): void {
+  addRowMetadata(length: number, isTombstone: boolean): void {
     this.#lengths.push(length);
     this.#tombstones.push(isTombstone ? 1 : 0);
   }
 
   /** Appends the bytes of all rows that were added since the last call. */
-  copy(rows: Uint8Array): void {
+  appendRowBytes(rows: Uint8Array): void {
     const neededBytes = this.#filledBytes + rows.length;
     if (neededBytes > this.#bytes.length) {
       const largerBuffer = Buffer.allocUnsafe(neededBytes * 2);

@@ -20,7 +20,7 @@ export async function createValueDecryptor(
   givenFiles: readonly string[] = [],
   signal?: AbortSignal,
 ): Promise<ValueDecryptor> {
-  const texts = [...givenFiles];
+  const encryptionConfigTexts = [...givenFiles];
   for (const snapshot of givenFiles.length > 0 ? [] : [snapshots].flat()) {
     const { kubernetes, attachments } = snapshot.summary;
     if ((kubernetes?.encrypted.length ?? 0) === 0) continue;
@@ -28,9 +28,11 @@ export async function createValueDecryptor(
       attachments.length > 0 ? snapshot : await findEarlierSnapshotWithAttachments(snapshot, signal);
     if (snapshotWithAttachments === undefined) continue;
     const files = await readAttachments(snapshotWithAttachments, signal);
-    texts.push(...files.flatMap(({ bytes }) => findEncryptionConfigs(decodeText(bytes) ?? '')));
+    encryptionConfigTexts.push(
+      ...files.flatMap(({ bytes }) => findEncryptionConfigs(decodeText(bytes) ?? '')),
+    );
   }
-  return createDecryptor(texts);
+  return createDecryptor(encryptionConfigTexts);
 }
 
 async function findEarlierSnapshotWithAttachments(

@@ -13,7 +13,7 @@ import {
   readObjectType,
   type ValueDecryptor,
 } from '@etcd-kloset/kubernetes';
-import { shellCommand } from '@etcd-kloset/snapshot-io';
+import { formatShellCommand } from '@etcd-kloset/snapshot-io';
 import { formatKey } from './key-text.ts';
 import { type KeyEntry, type KeyView } from './key-view.ts';
 
@@ -63,36 +63,36 @@ export interface ExportResult {
 export async function exportObjects(
   view: KeyView,
   entries: readonly KeyEntry[],
-  { opener, all = false, types, recreate = [], signal }: ExportOptions,
+  { opener: decryptor, all: includesAutoRecreated = false, types, recreate = [], signal }: ExportOptions,
   write: (file: ExportedFile) => Promise<void>,
 ): Promise<ExportResult> {
-  const madeAgain = new Map<string, number>();
+  const skippedCountByKind = new Map<string, number>();
   const rawExports: ExportResult['raw'][number][] = [];
   const nodeRestoreCommands: string[] = [];
   const unknownFields = new Set<string>();
-  let files = 0;
-  await view.read(
+  let fileCount = 0;
+  await view.readValues(
     entries,
     async (at, value) => {
       const key = entries[at]!;
       const parsedKey = parseObjectKey(key.latin1, view.kubernetes);
-      const plaintext = parsedKey === undefined ? value : tryDecrypt(opener, key, value);
+      const plaintext = parsedKey === undefined ? value : tryDecrypt(decryptor, key, value);
       const decodedObject =
         parsedKey === undefined || plaintext instanceof Error ? undefined : decodeObject(plaintext);
       if (parsedKey !== undefined && decodedObject !== undefined) {
         const { object, kind } = decodedObject;
-        const isMadeAgain =
+        const isAutoRecreated =
           findRecreatingComponent(object) !== undefined ||
           (recreate.includes('volumes') && isClaimedVolume(object));
-        if (!all && isMadeAgain) {
-          madeAgain.set(kind, (madeAgain.get(kind) ?? 0) + 1);
-          nodeRestoreCommands.push(...buildNodeCommands(object).map(shellCommand));
+        if (!includesAutoRecreated && isAutoRecreated) {
+          skippedCountByKind.set(kind, (skippedCountByKind.get(kind) ?? 0) + 1);
+          nodeRestoreCommands.push(...buildNodeCommands(object).map(formatShellCommand));
           return;
         }
         for (const field of decodedObject.unknownFields) unknownFields.add(`${kind} ${field}`);
         const { manifest, removed: removedFields, remarks } = toManifest(object, { types, recreate });
         const notes = [...removedFields.map((field) => `without ${field}`), ...remarks];
-        files++;
+        fileCount++;
         await write({
           path: buildManifestPath(object, parsedKey),
           bytes: Buffer.from(toYaml(manifest)),
@@ -105,7 +105,7 @@ export async function exportObjects(
         const error = plaintext instanceof KubernetesError ? plaintext : undefined;
         rawExports.push({ key: formatKey(key.latin1), why: explainUndecodedValue(plaintext), error });
       }
-      files++;
+      fileCount++;
       await write({
         path: buildRawValuePath(key.latin1),
         bytes: plaintext instanceof Error ? value : plaintext,
@@ -116,8 +116,8 @@ export async function exportObjects(
     signal,
   );
   return {
-    files,
-    madeAgain,
+    files: fileCount,
+    madeAgain: skippedCountByKind,
     raw: rawExports,
     nodeCommands: nodeRestoreCommands,
     unknownFields: [...unknownFields].sort(),
@@ -132,9 +132,13 @@ function isClaimedVolume({ kind, spec }: JsonObject): boolean {
   return kind === 'PersistentVolume' && (spec as JsonObject | undefined)?.['claimRef'] !== undefined;
 }
 
-function tryDecrypt(opener: ValueDecryptor, key: KeyEntry, value: Uint8Array): Uint8Array | KubernetesError {
+function tryDecrypt(
+  decryptor: ValueDecryptor,
+  key: KeyEntry,
+  value: Uint8Array,
+): Uint8Array | KubernetesError {
   try {
-    return opener.decrypt(key.key, value);
+    return decryptor.decrypt(key.key, value);
   } catch (error) {
     if (error instanceof KubernetesError) return error;
     throw error;
@@ -159,14 +163,14 @@ function buildManifestPath(
   { namespace, resource, group, name }: NonNullable<ReturnType<typeof parseObjectKey>>,
 ): string {
   const { rank, isLate } = rankForApply(object);
-  const kind = `${String(rank).padStart(2, '0')}-${escapePathComponent(group === undefined ? resource : `${resource}.${group}`)}`;
-  const stage =
+  const resourceFolder = `${String(rank).padStart(2, '0')}-${escapePathComponent(group === undefined ? resource : `${resource}.${group}`)}`;
+  const applyStageFolder =
     namespace === undefined
       ? isLate
         ? '3-cluster'
         : '1-cluster'
       : `2-namespaces/${escapePathComponent(namespace)}`;
-  return `${stage}/${kind}/${escapePathComponent(name ?? '')}.yaml`;
+  return `${applyStageFolder}/${resourceFolder}/${escapePathComponent(name ?? '')}.yaml`;
 }
 
 const VALUE = '.value';
@@ -175,16 +179,16 @@ const VALUE = '.value';
  * Maps a key to a path. Two keys never get the same path, and one key's file is never another key's folder.
  */
 function buildRawValuePath(key: string): string {
-  const isRooted = key.startsWith('/');
+  const hasLeadingSlash = key.startsWith('/');
   const parts = key
-    .slice(isRooted ? 1 : 0)
+    .slice(hasLeadingSlash ? 1 : 0)
     .split('/')
     .map(escapePathComponent);
   const file = `${parts.pop()!}${VALUE}`;
   const folders = parts.map((each) =>
     each.endsWith(VALUE) ? `${each.slice(0, -VALUE.length)}%2evalue` : each,
   );
-  return [isRooted ? 'keys' : 'keys-without-slash', ...folders, file].join('/');
+  return [hasLeadingSlash ? 'keys' : 'keys-without-slash', ...folders, file].join('/');
 }
 
 /** Keeps a file name, including its `.yaml` suffix, within the limit of common file systems. */

@@ -24,8 +24,8 @@ function fakeView(keys: readonly string[]): KeyView {
       // Yield one entry per block, so that folders span several blocks.
       for (const entry of entries) if (entry.latin1 >= from && entry.latin1 < to) yield [entry];
     },
-    read: () => Promise.reject(new Error('no value is read')),
-    versions: () => Promise.resolve([]),
+    readValues: () => Promise.reject(new Error('no value is read')),
+    listKeyVersions: () => Promise.resolve([]),
     close: () => Promise.resolve(),
   };
 }

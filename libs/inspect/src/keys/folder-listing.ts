@@ -25,24 +25,25 @@ export async function* listFolder(
 ): AsyncGenerator<readonly ListingItem[]> {
   for (let currentRange = range; ;) {
     const children = listChildren(view, currentRange);
-    const firstChild = await children.next();
-    if (firstChild.done === true) return;
-    const secondChild = await children.next();
-    const [level] = firstChild.value as readonly [ListingItem];
-    const isAlone = secondChild.done === true && firstChild.value.length === 1 && range.after === undefined;
-    if (isAlone && level.entry === undefined) {
-      currentRange = { ...range, prefix: Buffer.from(level.latin1, 'latin1') };
+    const firstBlock = await children.next();
+    if (firstBlock.done === true) return;
+    const secondBlock = await children.next();
+    const [firstItem] = firstBlock.value as readonly [ListingItem];
+    const hasSingleItem =
+      secondBlock.done === true && firstBlock.value.length === 1 && range.after === undefined;
+    if (hasSingleItem && firstItem.entry === undefined) {
+      currentRange = { ...range, prefix: Buffer.from(firstItem.latin1, 'latin1') };
       continue;
     }
-    yield firstChild.value;
-    if (secondChild.done !== true) yield secondChild.value;
+    yield firstBlock.value;
+    if (secondBlock.done !== true) yield secondBlock.value;
     yield* children;
     return;
   }
 }
 
 async function* listChildren(view: KeyView, range: KeyRange): AsyncGenerator<readonly ListingItem[]> {
-  const start = range.prefix?.length ?? 0;
+  const prefixLength = range.prefix?.length ?? 0;
   const afterKey = decodeLatin1(range.after);
   let block: ListingItem[] = [];
   let currentFolder: { latin1: string; keys: number; bytes: number; entry: undefined } | undefined;
@@ -60,12 +61,17 @@ async function* listChildren(view: KeyView, range: KeyRange): AsyncGenerator<rea
         block = [];
       }
       // A leading slash does not form a folder.
-      const slash = key.indexOf('/', Math.max(1, start));
+      const slashIndex = key.indexOf('/', Math.max(1, prefixLength));
       currentFolder = undefined;
-      if (slash < 0) block.push({ latin1: key, keys: 1, bytes: valueSize, entry });
+      if (slashIndex < 0) block.push({ latin1: key, keys: 1, bytes: valueSize, entry });
       else
         block.push(
-          (currentFolder = { latin1: key.slice(0, slash + 1), keys: 1, bytes: valueSize, entry: undefined }),
+          (currentFolder = {
+            latin1: key.slice(0, slashIndex + 1),
+            keys: 1,
+            bytes: valueSize,
+            entry: undefined,
+          }),
         );
     }
   }

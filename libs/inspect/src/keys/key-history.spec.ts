@@ -54,7 +54,7 @@ async function eventsIn(cluster: string, databases: Parameters<typeof importSnap
   for (const { entry, isBack, until } of history.events) {
     let value: string | undefined;
     if (entry?.isDeleted === false)
-      await history.read([entry], (_, bytes) => void (value = Buffer.from(bytes).toString()));
+      await history.readValues([entry], (_, bytes) => void (value = Buffer.from(bytes).toString()));
     events.push([entry?.modRevision, value, until.time.slice(8, 10), ...(isBack ? ['back'] : [])]);
   }
   return events;

@@ -39,7 +39,7 @@ interface KeyHistory {
   readonly events: readonly KeyEvent[];
   /** Ids of opaque snapshots, whose keys cannot be read. */
   readonly opaque: readonly string[];
-  readonly read: (entries: readonly RowEntry[], take: ValueCallback) => Promise<void>;
+  readonly readValues: (entries: readonly RowEntry[], take: ValueCallback) => Promise<void>;
 }
 
 const RECORDS_AT_ONCE = 8;
@@ -54,24 +54,25 @@ export async function readKeyHistory(
   key: Uint8Array,
 ): Promise<KeyHistory> {
   const changeLog = await ChangeLogVersions.read(cluster, summaries, signal);
-  const sizes = new Map<string, number>();
-  const rows = new Map<string, readonly Ranked[]>();
+  const chunkSizesByDigest = new Map<string, number>();
+  const rowsByChunkDigest = new Map<string, readonly Ranked[]>();
   const readEntryValues = (entries: readonly RowEntry[], take: ValueCallback): Promise<void> =>
-    readValues(changeLog.cluster, sizes, entries, take, signal);
-  const events = new KeyEventCollector(readEntryValues, changeLog);
+    readValues(changeLog.cluster, chunkSizesByDigest, entries, take, signal);
+  const eventCollector = new KeyEventCollector(readEntryValues, changeLog);
   const readChangeLogVersions = async (
     since: State,
     next: State | undefined,
   ): Promise<readonly RowEntry[]> => {
     if (next !== undefined && !mayLackVersions(since, next)) return [];
-    const versions = await changeLog.versions(key, since.summary, next?.summary, signal);
-    for (const { source } of versions) sizes.set(source, changeLog.chunkSize(source)!);
+    const versions = await changeLog.readKeyVersionsSince(key, since.summary, next?.summary, signal);
+    for (const { source } of versions) chunkSizesByDigest.set(source, changeLog.chunkSize(source)!);
     const knownRevisions = new Set(next?.versions.map(({ modRevision, sub }) => `${modRevision} ${sub}`));
     return versions.filter(({ modRevision, sub }) => !knownRevisions.has(`${modRevision} ${sub}`));
   };
-  const addEndOfTimeline = async (state: State | undefined): Promise<void> => {
+  const addVersionsAfterLastSnapshot = async (state: State | undefined): Promise<void> => {
     const laterVersions = state === undefined ? [] : await readChangeLogVersions(state, undefined);
-    if (laterVersions.length > 0) await events.add(state!.versions, state!.summary, laterVersions);
+    if (laterVersions.length > 0)
+      await eventCollector.addSnapshotVersions(state!.versions, state!.summary, laterVersions);
   };
   let lastState: State | undefined;
   const opaqueSnapshots: string[] = [];
@@ -80,7 +81,7 @@ export async function readKeyHistory(
       opaqueSnapshots.push(summary.id);
       continue;
     }
-    const unreadChunks = map.rowChunks.filter(({ digest }) => !rows.has(digest));
+    const unreadChunks = map.rowChunks.filter(({ digest }) => !rowsByChunkDigest.has(digest));
     const chunkRows = await mapConcurrently(unreadChunks, SECTIONS_AT_ONCE, async (chunk) => {
       const index = await readChunkIndexSection(abortableCluster(cluster, signal), chunk, signal);
       return Array.from(iterateRowsOfKey(index, decodeLatin1(key)), ({ row, rank }): Ranked => ({
@@ -89,11 +90,11 @@ export async function readKeyHistory(
       }));
     });
     for (const [index, { digest, objectSize }] of unreadChunks.entries()) {
-      rows.set(digest, chunkRows[index]!);
-      sizes.set(digest, objectSize);
+      rowsByChunkDigest.set(digest, chunkRows[index]!);
+      chunkSizesByDigest.set(digest, objectSize);
     }
     const snapshotVersions = map.rowChunks
-      .flatMap(({ digest, live }) => rows.get(digest)!.filter(({ rank }) => isLive(live, rank)))
+      .flatMap(({ digest, live }) => rowsByChunkDigest.get(digest)!.filter(({ rank }) => isLive(live, rank)))
       .map(({ entry }) => entry)
       .sort((a, b) => a.modRevision - b.modRevision || a.sub - b.sub);
     // The key may have been among the rows that this snapshot lost, so its absence does not imply a deletion.
@@ -101,16 +102,16 @@ export async function readKeyHistory(
     const now = { versions: snapshotVersions, summary };
     const previousState =
       lastState !== undefined && changeLog.isSameTimeline(lastState.summary, summary) ? lastState : undefined;
-    if (previousState === undefined) await addEndOfTimeline(lastState);
-    await events.add(
+    if (previousState === undefined) await addVersionsAfterLastSnapshot(lastState);
+    await eventCollector.addSnapshotVersions(
       snapshotVersions,
       summary,
       previousState && (await readChangeLogVersions(previousState, now)),
     );
     lastState = now;
   }
-  await addEndOfTimeline(lastState);
-  return { events: events.all, opaque: opaqueSnapshots, read: readEntryValues };
+  await addVersionsAfterLastSnapshot(lastState);
+  return { events: eventCollector.all, opaque: opaqueSnapshots, readValues: readEntryValues };
 }
 
 /** Lists all chunks that `readKeyHistory` may read. */
@@ -155,11 +156,11 @@ interface State {
 /**
  * Whether the later snapshot may lack versions written between the two, judging by etcd's version counter.
  */
-function mayLackVersions(before: State, now: State): boolean {
+function mayLackVersions(before: State, after: State): boolean {
   const lastVersion = before.versions.at(-1);
   if (lastVersion === undefined || lastVersion.isDeleted) return true;
-  const nextVersion = now.versions.find(({ modRevision }) => modRevision > before.summary.revision);
-  if (nextVersion === undefined) return now.versions.at(-1)?.modRevision !== lastVersion.modRevision;
+  const nextVersion = after.versions.find(({ modRevision }) => modRevision > before.summary.revision);
+  if (nextVersion === undefined) return after.versions.at(-1)?.modRevision !== lastVersion.modRevision;
   return (
     nextVersion.createRevision !== lastVersion.createRevision ||
     nextVersion.version !== lastVersion.version + 1
@@ -169,19 +170,19 @@ function mayLackVersions(before: State, now: State): boolean {
 interface KnownVersion {
   readonly entry: RowEntry;
   /** The number of the timeline in which the revision identifies this version. */
-  readonly history: number;
+  readonly timelineNumber: number;
 }
 
 /** Builds the list of events by separating each snapshot's new versions from those already seen. */
 class KeyEventCollector {
   readonly all: KeyEvent[] = [];
   readonly #knownVersions = new Map<string, KnownVersion[]>();
-  readonly #readValues: KeyHistory['read'];
+  readonly #readValues: KeyHistory['readValues'];
   readonly #changeLog: ChangeLogVersions;
-  #before: SnapshotSummary | undefined;
-  #history = 0;
+  #previousSnapshot: SnapshotSummary | undefined;
+  #timelineNumber = 0;
 
-  constructor(readValues: KeyHistory['read'], changeLog: ChangeLogVersions) {
+  constructor(readValues: KeyHistory['readValues'], changeLog: ChangeLogVersions) {
     this.#readValues = readValues;
     this.#changeLog = changeLog;
   }
@@ -190,36 +191,50 @@ class KeyEventCollector {
    * @param snapshotVersions all versions in the snapshot, oldest first
    * @param changeLogVersions versions since the previous snapshot that only the change log has
    */
-  async add(
+  async addSnapshotVersions(
     snapshotVersions: readonly RowEntry[],
     until: SnapshotSummary,
     changeLogVersions: readonly RowEntry[] = [],
   ): Promise<void> {
-    const previousState = this.#before;
-    this.#before = until;
-    const isSameHistory = previousState !== undefined && this.#changeLog.isSameTimeline(previousState, until);
-    if (!isSameHistory) this.#history++;
-    let now: RowEntry | undefined;
+    const previousSnapshot = this.#previousSnapshot;
+    this.#previousSnapshot = until;
+    const isSameHistory =
+      previousSnapshot !== undefined && this.#changeLog.isSameTimeline(previousSnapshot, until);
+    if (!isSameHistory) this.#timelineNumber++;
+    let currentVersion: RowEntry | undefined;
     const allVersions = [...snapshotVersions, ...changeLogVersions].sort(
       (a, b) => a.modRevision - b.modRevision || a.sub - b.sub,
     );
     const onlyInChangeLog = new Set(changeLogVersions);
     for (const entry of allVersions) {
-      now = await this.#find(entry);
-      if (now !== undefined) continue;
-      now = entry;
-      const isNewerVersion = isSameHistory && entry.modRevision > previousState.revision;
-      const afterState = isNewerVersion ? previousState : undefined;
-      const writeTime = this.#changeLog.writeTime(until, entry.modRevision);
-      const baseState = onlyInChangeLog.has(entry) ? previousState : undefined;
-      this.all.push({ entry, after: afterState, until, written: writeTime, from: baseState, isBack: false });
+      currentVersion = await this.#findOrRegisterVersion(entry);
+      if (currentVersion !== undefined) continue;
+      currentVersion = entry;
+      const isNewerVersion = isSameHistory && entry.modRevision > previousSnapshot.revision;
+      const writtenAfterSnapshot = isNewerVersion ? previousSnapshot : undefined;
+      const writeTime = this.#changeLog.findWriteTime(until, entry.modRevision);
+      const baseSnapshot = onlyInChangeLog.has(entry) ? previousSnapshot : undefined;
+      this.all.push({
+        entry,
+        after: writtenAfterSnapshot,
+        until,
+        written: writeTime,
+        from: baseSnapshot,
+        isBack: false,
+      });
     }
     const lastEvent = this.all.at(-1);
-    if (lastEvent === undefined || lastEvent.entry === now) return;
-    const isGone = now === undefined;
+    if (lastEvent === undefined || lastEvent.entry === currentVersion) return;
+    const isGone = currentVersion === undefined;
     if (isGone && lastEvent.entry?.isDeleted !== false) return;
     const unknownOrigin = { written: undefined, from: undefined };
-    this.all.push({ entry: now, after: previousState, until, ...unknownOrigin, isBack: !isGone });
+    this.all.push({
+      entry: currentVersion,
+      after: previousSnapshot,
+      until,
+      ...unknownOrigin,
+      isBack: !isGone,
+    });
   }
 
   /**
@@ -227,18 +242,18 @@ class KeyEventCollector {
    * timelines the values are compared, because etcd reuses revisions after a restore, and a backup may have
    * stored an old row in a new chunk.
    */
-  async #find(entry: RowEntry): Promise<RowEntry | undefined> {
+  async #findOrRegisterVersion(entry: RowEntry): Promise<RowEntry | undefined> {
     const { modRevision, sub, createRevision, version, valueSize, isDeleted } = entry;
-    const name = [modRevision, sub, createRevision, version, valueSize, isDeleted].join();
-    const candidates = this.#knownVersions.get(name) ?? [];
-    this.#knownVersions.set(name, candidates);
-    const history = this.#history;
+    const versionSignature = [modRevision, sub, createRevision, version, valueSize, isDeleted].join();
+    const candidates = this.#knownVersions.get(versionSignature) ?? [];
+    this.#knownVersions.set(versionSignature, candidates);
+    const timelineNumber = this.#timelineNumber;
     const sameVersion = candidates.find(
-      (candidate) => candidate.history === history || isSameRow(candidate.entry, entry),
+      (candidate) => candidate.timelineNumber === timelineNumber || isSameRow(candidate.entry, entry),
     );
     const matchingVersion = sameVersion ?? (await this.#findWithSameValue(candidates, entry));
-    if (matchingVersion?.history !== history)
-      candidates.push({ entry: matchingVersion?.entry ?? entry, history });
+    if (matchingVersion?.timelineNumber !== timelineNumber)
+      candidates.push({ entry: matchingVersion?.entry ?? entry, timelineNumber });
     return matchingVersion?.entry;
   }
 

@@ -1,7 +1,7 @@
 import { type ObjectCache, type RowChunk } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
-import { cacheKeys, readCachedKeys } from './key-list-cache.ts';
+import { passThroughAndCacheKeys, readCachedKeys } from './key-list-cache.ts';
 import { type KeyRange } from './key-view.ts';
 import { RowEntry } from './row-entry.ts';
 
@@ -35,7 +35,7 @@ beforeAll(async () => {
   const cache: ObjectCache = {
     get: (name) => Promise.resolve(kept.get(name)),
     put: (name, bytes) => Promise.resolve(void kept.set(name, Buffer.from(bytes as Uint8Array))),
-    forget: (name) => Promise.resolve(void kept.delete(name)),
+    evict: (name) => Promise.resolve(void kept.delete(name)),
   };
   snapshot = {
     cluster: { ...test.cluster, store: { ...test.cluster.store, cache } },
@@ -48,7 +48,7 @@ beforeAll(async () => {
   };
   expect(await readCachedKeys(snapshot)).toBeUndefined();
   let given = 0;
-  for await (const block of cacheKeys(snapshot, inBlocks())) given += block.length;
+  for await (const block of passThroughAndCacheKeys(snapshot, inBlocks())) given += block.length;
   expect(given).toBe(KEYS);
 });
 afterAll(() => test.remove());

@@ -83,7 +83,7 @@ export async function readCachedKeys(snapshot: OpenedSnapshot): Promise<CachedKe
 }
 
 /** Passes all keys of a snapshot through. After the last one, it caches the list if the snapshot is large. */
-export async function* cacheKeys(
+export async function* passThroughAndCacheKeys(
   { cluster, summary, map }: OpenedSnapshot,
   entries: AsyncIterable<readonly RowEntry[]>,
 ): AsyncGenerator<readonly RowEntry[]> {
@@ -91,13 +91,13 @@ export async function* cacheKeys(
     yield* entries;
     return;
   }
-  const blocks = new KeyBlockBuilder(map.rowChunks);
+  const blockBuilder = new KeyBlockBuilder(map.rowChunks);
   for await (const blockEntries of entries) {
-    blocks.add(blockEntries);
+    blockBuilder.add(blockEntries);
     yield blockEntries;
   }
-  const list = serialize(blocks.finish());
-  await cacheKeyList(cluster, summary.id, fingerprintChunks(map.rowChunks), list);
+  const serializedKeyList = serialize(blockBuilder.finish());
+  await cacheKeyList(cluster, summary.id, fingerprintChunks(map.rowChunks), serializedKeyList);
 }
 
 export function countRows({ rowChunks }: Pick<SnapshotMap, 'rowChunks'>): number {
@@ -126,7 +126,7 @@ class CachedKeys {
       if (nextBlock !== undefined && nextBlock.first <= from) continue;
       const isWholeBlockInRange =
         block.first >= from && (to === undefined || (nextBlock !== undefined && nextBlock.first <= to));
-      for (const blockEntries of this.#unpack(block)) {
+      for (const blockEntries of this.#decompressBlock(block)) {
         const entriesInRange = isWholeBlockInRange
           ? blockEntries
           : blockEntries.filter(({ latin1 }) => latin1 >= from && (to === undefined || latin1 < to));
@@ -136,7 +136,7 @@ class CachedKeys {
     }
   }
 
-  *#unpack({ keys, size, packed }: Block): Generator<readonly RowEntry[]> {
+  *#decompressBlock({ keys: keyCount, size, packed }: Block): Generator<readonly RowEntry[]> {
     const uncompressedBytes = zstdDecompressSync(packed, { maxOutputLength: size, chunkSize: size + 64 });
     const columns = createColumnViews(
       uncompressedBytes.byteOffset === 0
@@ -144,9 +144,9 @@ class CachedKeys {
         : new Uint8Array(uncompressedBytes).buffer,
     );
     let start = 0;
-    for (let startIndex = 0; startIndex < keys; startIndex += ENTRIES_AT_ONCE) {
+    for (let startIndex = 0; startIndex < keyCount; startIndex += ENTRIES_AT_ONCE) {
       const entries: RowEntry[] = [];
-      const endIndex = Math.min(keys, startIndex + ENTRIES_AT_ONCE);
+      const endIndex = Math.min(keyCount, startIndex + ENTRIES_AT_ONCE);
       const textStart = start;
       const text = uncompressedBytes.toString(
         'latin1',
@@ -200,7 +200,7 @@ class KeyBlockBuilder {
   add(entries: readonly RowEntry[]): void {
     const columns = this.#columns;
     for (const entry of entries) {
-      if (this.#keys.length === BLOCK_KEYS) this.#pack();
+      if (this.#keys.length === BLOCK_KEYS) this.#compressPendingBlock();
       const i = this.#keys.push(entry.latin1) - 1;
       columns.main[i] = entry.modRevision;
       columns.createRevision[i] = entry.createRevision;
@@ -216,22 +216,22 @@ class KeyBlockBuilder {
   }
 
   finish(): readonly Block[] {
-    if (this.#keys.length > 0) this.#pack();
+    if (this.#keys.length > 0) this.#compressPendingBlock();
     return this.#blocks;
   }
 
-  #pack(): void {
-    const keys = this.#keys.length;
-    const text = Buffer.from(this.#keys.join(''), 'latin1');
-    const uncompressedBytes = Buffer.concat([this.#numbers, text]);
-    const level = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+  #compressPendingBlock(): void {
+    const keyCount = this.#keys.length;
+    const joinedKeyBytes = Buffer.from(this.#keys.join(''), 'latin1');
+    const uncompressedBytes = Buffer.concat([this.#numbers, joinedKeyBytes]);
+    const zstdOptions = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
     // Create a separate string: a slice would keep the whole text in memory.
-    const firstKey = text.toString('latin1', 0, this.#columns.end[0]);
+    const firstKey = joinedKeyBytes.toString('latin1', 0, this.#columns.end[0]);
     this.#blocks.push({
       first: firstKey,
-      keys,
+      keys: keyCount,
       size: uncompressedBytes.length,
-      packed: zstdCompressSync(uncompressedBytes, level),
+      packed: zstdCompressSync(uncompressedBytes, zstdOptions),
     });
     this.#keys = [];
     this.#end = 0;

@@ -25,7 +25,7 @@ export interface DeletedKey {
   /** The last version before the deletion. */
   readonly entry: KeyEntry;
   /** The revision at which it was deleted. */
-  readonly at: number;
+  readonly deletionRevision: number;
 }
 
 export interface KeyRange {
@@ -51,16 +51,19 @@ export interface KeyView {
   /** Yields the existing keys in byte order, in blocks. It reads no values. */
   entries(range?: KeyRange): AsyncIterable<readonly KeyEntry[]>;
   /** Reads the values of entries from this view, in whichever order is cheapest. */
-  read(entries: readonly KeyEntry[], take: ValueCallback, signal?: AbortSignal): Promise<void>;
+  readValues(entries: readonly KeyEntry[], take: ValueCallback, signal?: AbortSignal): Promise<void>;
   /** Returns all available versions of a key, oldest first, regardless of the view's revision. */
-  versions(key: Uint8Array): Promise<readonly KeyVersion[]>;
+  listKeyVersions(key: Uint8Array): Promise<readonly KeyVersion[]>;
   /**
    * Returns the keys that were deleted at or before the view's revision and whose last version is still
    * available. A live cluster does not implement this.
    *
    * @param withRecreated whether to include the keys that exist again
    */
-  deleted?(isWanted: (latin1: string) => boolean, withRecreated?: boolean): Promise<readonly DeletedKey[]>;
+  listDeletedKeys?(
+    isWanted: (latin1: string) => boolean,
+    withRecreated?: boolean,
+  ): Promise<readonly DeletedKey[]>;
   close(): Promise<void>;
 }
 
@@ -77,10 +80,10 @@ const LAST = '\xff';
 
 /** Converts a range to Latin-1 bounds: `from` is inclusive and `to` is exclusive. */
 export function toKeyBounds({ prefix, after }: Pick<KeyRange, 'prefix' | 'after'>): KeyBounds {
-  const start = decodeLatin1(prefix);
+  const prefixText = decodeLatin1(prefix);
   const afterKey = after === undefined ? '' : `${decodeLatin1(after)}\0`;
-  const startKey = afterKey > start ? afterKey : start;
-  const endKey = computePrefixRangeEnd(start);
+  const startKey = afterKey > prefixText ? afterKey : prefixText;
+  const endKey = computePrefixRangeEnd(prefixText);
   return endKey === undefined ? { from: startKey } : { from: startKey, to: endKey };
 }
 

@@ -13,15 +13,15 @@ interface Sought {
   /**
    * The keys at which an object of the requested name could be stored. Empty if the name is not a resource.
    */
-  readonly places: readonly string[];
+  readonly candidateKeys: readonly string[];
   readonly namespace: string | undefined;
 }
 
 const LS = 'Run `etcd-kloset ls` to list the keys.';
 
 /** Advises the user to search older snapshots, which may have a key that was deleted long ago. */
-function adviseOlderSnapshots(words: string, namespace: string | undefined): string {
-  const name = `${words}${namespace === undefined ? '' : ` -n ${namespace}`}`;
+function adviseOlderSnapshots(requestedName: string, namespace: string | undefined): string {
+  const name = `${requestedName}${namespace === undefined ? '' : ` -n ${namespace}`}`;
   return `Run \`etcd-kloset log ${name}\` to find out whether an older snapshot has it.`;
 }
 
@@ -29,29 +29,33 @@ function adviseOlderSnapshots(words: string, namespace: string | undefined): str
  * Returns a suffix such as ` in namespace shop` if the requested keys are namespaced, or else an empty
  * string.
  */
-export function formatNamespaceSuffix(places: readonly string[], prefixes: readonly string[]): string {
-  const namespace = places.map((place) => parseObjectKey(place, prefixes)?.namespace).find((each) => each);
+export function formatNamespaceSuffix(candidateKeys: readonly string[], prefixes: readonly string[]): string {
+  const namespace = candidateKeys
+    .map((place) => parseObjectKey(place, prefixes)?.namespace)
+    .find((each) => each);
   return namespace === undefined ? '' : ` in namespace ${namespace}`;
 }
 
 /** Builds the error for a key that does not exist, with the likely cause: a deletion or another namespace. */
 export async function missingKeyError(
   view: KeyView,
-  words: string,
-  { typed, places, namespace }: Sought & { readonly typed: Uint8Array },
+  requestedName: string,
+  { typed: literalKey, candidateKeys, namespace }: Sought & { readonly typed: Uint8Array },
 ): Promise<SnapshotOperationError> {
-  const namespaceSuffix = formatNamespaceSuffix(places, view.kubernetes);
-  const message = `there is no ${words}${namespaceSuffix} in ${view.title}, at revision ${view.revision}`;
-  for (const key of [typed, ...places.filter((place) => !place.endsWith('/')).map(parseKey)]) {
-    const versions = await view.versions(key);
-    const now = versions.findLast(({ modRevision }) => modRevision <= view.revision);
-    if (now?.isDeleted === true) {
-      const { modRevision: deletionRevision } = now;
-      const isHeld = versions.some((each) => each.modRevision < deletionRevision && !each.isDeleted);
+  const namespaceSuffix = formatNamespaceSuffix(candidateKeys, view.kubernetes);
+  const message = `there is no ${requestedName}${namespaceSuffix} in ${view.title}, at revision ${view.revision}`;
+  for (const key of [literalKey, ...candidateKeys.filter((place) => !place.endsWith('/')).map(parseKey)]) {
+    const versions = await view.listKeyVersions(key);
+    const versionAtViewRevision = versions.findLast(({ modRevision }) => modRevision <= view.revision);
+    if (versionAtViewRevision?.isDeleted === true) {
+      const { modRevision: deletionRevision } = versionAtViewRevision;
+      const hasVersionBeforeDeletion = versions.some(
+        (each) => each.modRevision < deletionRevision && !each.isDeleted,
+      );
       return noSuchKeyError(`${message}: it was deleted at revision ${deletionRevision}`, [
-        isHeld
+        hasVersionBeforeDeletion
           ? `Add --revision ${deletionRevision - 1} to get its last version.`
-          : adviseOlderSnapshots(words, namespace),
+          : adviseOlderSnapshots(requestedName, namespace),
       ]);
     }
     if (versions.length > 0) {
@@ -59,48 +63,52 @@ export async function missingKeyError(
       return noSuchKeyError(`${message}: it was created at revision ${modRevision}`, [LS]);
     }
   }
-  const otherNamespaces = await findNamespacesWithName([view], places);
+  const otherNamespaces = await findNamespacesContainingObject([view], candidateKeys);
   if (otherNamespaces.length > 0) return noSuchKeyError(message, [adviseOtherNamespaces(otherNamespaces)]);
-  if (await isFolder(view, typed)) {
+  if (await isFolder(view, literalKey)) {
     return noSuchKeyError(message, [
       'It is a prefix of other keys. List them with `etcd-kloset ls`, or save them with `etcd-kloset export`.',
     ]);
   }
-  if (places.length > 0) {
-    const isOne = places.some((place) => !place.endsWith('/'));
+  if (candidateKeys.length > 0) {
+    const namesSingleObject = candidateKeys.some((place) => !place.endsWith('/'));
     return noSuchKeyError(message, [
       'Search for it with `etcd-kloset find`.',
-      ...(isOne ? [adviseOlderSnapshots(words, namespace)] : []),
+      ...(namesSingleObject ? [adviseOlderSnapshots(requestedName, namespace)] : []),
     ]);
   }
   return noSuchKeyError(message, [
-    ...unknownResourceHint(view, words),
+    ...unknownResourceHint(view, requestedName),
     LS,
-    adviseOlderSnapshots(words, namespace),
+    adviseOlderSnapshots(requestedName, namespace),
   ]);
 }
 
 /**
  * Builds the error for a range that is empty in all views.
  *
- * @param words the requested name, or undefined for a whole namespace
+ * @param requestedName the requested name, or undefined for a whole namespace
  */
 export async function emptyRangeError(
   views: readonly KeyView[],
-  words: string | undefined,
-  { places, namespace, isMeant }: Sought & { readonly isMeant: (latin1: string) => boolean },
+  requestedName: string | undefined,
+  {
+    candidateKeys,
+    namespace,
+    isMeant: isRequestedKey,
+  }: Sought & { readonly isMeant: (latin1: string) => boolean },
 ): Promise<SnapshotOperationError> {
   const [view] = views as [KeyView];
   const locationPhrase =
     views.length > 1 ? 'on either side' : `in ${view.title}, at revision ${view.revision}`;
-  const prefixes = views.flatMap(({ kubernetes }) => kubernetes);
+  const prefixes = views.flatMap(({ kubernetes: kubernetesPrefixes }) => kubernetesPrefixes);
   const namespaceSuffix =
-    namespace === undefined ? formatNamespaceSuffix(places, prefixes) : ` in namespace ${namespace}`;
-  const message = `there is ${words === undefined ? 'nothing' : `no ${words}`}${namespaceSuffix} ${locationPhrase}`;
-  const otherNamespaces = await findNamespacesWithName(views, places);
+    namespace === undefined ? formatNamespaceSuffix(candidateKeys, prefixes) : ` in namespace ${namespace}`;
+  const message = `there is ${requestedName === undefined ? 'nothing' : `no ${requestedName}`}${namespaceSuffix} ${locationPhrase}`;
+  const otherNamespaces = await findNamespacesContainingObject(views, candidateKeys);
   if (otherNamespaces.length > 0) return noSuchKeyError(message, [adviseOtherNamespaces(otherNamespaces)]);
   for (const candidateView of views) {
-    const stateBeforeDeletion = await findRevisionBeforeDeletion(candidateView, isMeant, namespace);
+    const stateBeforeDeletion = await findRevisionBeforeDeletion(candidateView, isRequestedKey, namespace);
     if (stateBeforeDeletion === undefined) continue;
     const { revision } = stateBeforeDeletion;
     return noSuchKeyError(`${message}: its deletion began at revision ${revision + 1}`, [
@@ -111,26 +119,27 @@ export async function emptyRangeError(
   }
   if (namespace !== undefined) {
     const [prefix] = prefixes;
-    if (prefix !== undefined && words === undefined) {
+    if (prefix !== undefined && requestedName === undefined) {
       return noSuchKeyError(message, [
         `\`etcd-kloset ls SNAPSHOT ${prefix}namespaces\` lists the namespaces, and \`etcd-kloset log namespace/${namespace}\` shows the history of this one.`,
       ]);
     }
   }
-  const resourceHints = words === undefined || places.length > 0 ? [] : unknownResourceHint(view, words);
+  const resourceHints =
+    requestedName === undefined || candidateKeys.length > 0 ? [] : unknownResourceHint(view, requestedName);
   return noSuchKeyError(message, [...resourceHints, LS, '`etcd-kloset log` shows the history of a key.']);
 }
 
 const MAX_NAMESPACES = 5;
 
 /** Finds the namespaces that contain an object of the requested name. */
-async function findNamespacesWithName(
+async function findNamespacesContainingObject(
   views: readonly KeyView[],
-  places: readonly string[],
+  candidateKeys: readonly string[],
 ): Promise<readonly string[]> {
   const namespaces = new Set<string>();
   for (const view of views) {
-    for (const candidateKey of places) {
+    for (const candidateKey of candidateKeys) {
       const { namespace, name } = parseObjectKey(candidateKey, view.kubernetes) ?? {};
       if (namespace === undefined || name === undefined || name === '') continue;
       const folder = candidateKey.slice(0, -`${namespace}/${name}`.length);
@@ -162,9 +171,12 @@ async function isFolder(view: KeyView, key: Uint8Array): Promise<boolean> {
 /**
  * Returns a hint if the name has the form `resource/name`, but this Kubernetes cluster has no such resource.
  */
-function unknownResourceHint({ kubernetes }: KeyView, words: string): readonly string[] {
-  const [, type] = /^([a-z][\w.-]*)\/[^/]+$/i.exec(words) ?? [];
-  if (type === undefined || kubernetes.length === 0) return [];
+function unknownResourceHint(
+  { kubernetes: kubernetesPrefixes }: KeyView,
+  requestedName: string,
+): readonly string[] {
+  const [, type] = /^([a-z][\w.-]*)\/[^/]+$/i.exec(requestedName) ?? [];
+  if (type === undefined || kubernetesPrefixes.length === 0) return [];
   return [`${type} is neither a built-in Kubernetes resource nor a custom resource of this cluster.`];
 }
 
@@ -186,41 +198,43 @@ export interface BeforeDeletion {
  * removes its objects first and the namespace last. If the objects were deleted before that began, the result
  * is the revision at which they still existed.
  *
- * @param isMeant selects the requested keys
+ * @param isRequestedKey selects the requested keys
  * @returns undefined if only objects that controllers recreate were deleted
  */
 export async function findRevisionBeforeDeletion(
   view: KeyView,
-  isMeant: (latin1: string) => boolean,
+  isRequestedKey: (latin1: string) => boolean,
   namespace?: string,
 ): Promise<BeforeDeletion | undefined> {
   const revisionBeforeTermination =
     namespace === undefined ? undefined : await findRevisionBeforeTermination(view, namespace);
   const lastRevision = revisionBeforeTermination ?? view.revision;
-  const deletions = (await view.deleted?.(createDataKeyFilter(view, isMeant))) ?? [];
+  const deletions = (await view.listDeletedKeys?.(createDataKeyFilter(view, isRequestedKey))) ?? [];
   const deletedKeys = namespace === undefined ? deletions : await omitAutoRecreatedObjects(view, deletions);
   const countKeysAliveAt = (revision: number): number =>
-    deletedKeys.filter(({ entry, at }) => entry.createRevision <= revision && revision < at).length;
+    deletedKeys.filter(
+      ({ entry, deletionRevision }) => entry.createRevision <= revision && revision < deletionRevision,
+    ).length;
   const fullestRevision = findRevisionWithMostKeys(lastRevision, deletedKeys);
-  const objects = countKeysAliveAt(lastRevision);
+  const aliveKeyCount = countKeysAliveAt(lastRevision);
   // Individual objects are deleted every day, so prefer the newer revision while it has more than half of
   // them.
   if (
     revisionBeforeTermination !== undefined &&
-    (fullestRevision === undefined || objects * 2 > fullestRevision.objects)
+    (fullestRevision === undefined || aliveKeyCount * 2 > fullestRevision.objects)
   )
-    return { revision: revisionBeforeTermination, objects, isOfNamespace: true };
+    return { revision: revisionBeforeTermination, objects: aliveKeyCount, isOfNamespace: true };
   return fullestRevision && { ...fullestRevision, isOfNamespace: revisionBeforeTermination !== undefined };
 }
 
 /** Excludes noise and the Namespace object: an empty namespace does not count as lost data. */
 function createDataKeyFilter(
-  { kubernetes }: KeyView,
-  isMeant: (latin1: string) => boolean,
+  { kubernetes: kubernetesPrefixes }: KeyView,
+  isRequestedKey: (latin1: string) => boolean,
 ): (latin1: string) => boolean {
   return (key) => {
-    if (!isMeant(key)) return false;
-    const parsedKey = parseObjectKey(key, kubernetes);
+    if (!isRequestedKey(key)) return false;
+    const parsedKey = parseObjectKey(key, kubernetesPrefixes);
     return parsedKey === undefined || (parsedKey.resource !== 'namespaces' && !isNoisyResource(parsedKey));
   };
 }
@@ -232,7 +246,7 @@ async function omitAutoRecreatedObjects(
   const deletedKeys: DeletedKey[] = [];
   const entries = deleted.map(({ entry }) => entry);
   try {
-    await view.read(entries, (at, value) => {
+    await view.readValues(entries, (at, value) => {
       const object = decodeObject(value)?.object;
       if (object === undefined || findRecreatingComponent(object) === undefined)
         deletedKeys.push(deleted[at]!);
@@ -250,26 +264,26 @@ function findRevisionWithMostKeys(
   last: number,
   deletedKeys: readonly DeletedKey[],
 ): Pick<BeforeDeletion, 'revision' | 'objects'> | undefined {
-  const changes = deletedKeys
-    .flatMap(({ entry, at }) => [
+  const keyCountChanges = deletedKeys
+    .flatMap(({ entry, deletionRevision }) => [
       { at: entry.createRevision, by: 1 },
-      { at, by: -1 },
+      { at: deletionRevision, by: -1 },
     ])
     .sort((a, b) => a.at - b.at);
   let fullestRevision: Pick<BeforeDeletion, 'revision' | 'objects'> | undefined;
-  let objects = 0;
+  let aliveKeyCount = 0;
   let sinceRevision = 0;
-  for (const { at, by } of changes) {
-    const revision = Math.min(at - 1, last);
+  for (const { at: changeRevision, by: keyCountDelta } of keyCountChanges) {
+    const revision = Math.min(changeRevision - 1, last);
     if (
-      at > sinceRevision &&
+      changeRevision > sinceRevision &&
       sinceRevision <= last &&
-      objects > 0 &&
-      objects >= (fullestRevision?.objects ?? 0)
+      aliveKeyCount > 0 &&
+      aliveKeyCount >= (fullestRevision?.objects ?? 0)
     )
-      fullestRevision = { revision, objects };
-    objects += by;
-    sinceRevision = at;
+      fullestRevision = { revision, objects: aliveKeyCount };
+    aliveKeyCount += keyCountDelta;
+    sinceRevision = changeRevision;
   }
   return fullestRevision;
 }
@@ -279,11 +293,11 @@ function findRevisionWithMostKeys(
  * active at the view's revision, or if that earlier version was compacted.
  */
 async function findRevisionBeforeTermination(view: KeyView, namespace: string): Promise<number | undefined> {
-  let end: number | undefined;
+  let lastActiveRevision: number | undefined;
   for (const version of (await readNamespaceVersions(view, namespace)).toReversed()) {
     if (version.modRevision > view.revision) continue;
-    if (!version.isDeleted && !(await isBeingDeleted(view, version))) return end;
-    end = version.modRevision - 1;
+    if (!version.isDeleted && !(await isBeingDeleted(view, version))) return lastActiveRevision;
+    lastActiveRevision = version.modRevision - 1;
   }
   return undefined;
 }
@@ -293,17 +307,17 @@ export async function readNamespaceVersions(
   namespace: string,
 ): Promise<readonly KeyVersion[]> {
   for (const prefix of view.kubernetes) {
-    const versions = await view.versions(Buffer.from(`${prefix}namespaces/${namespace}`));
+    const versions = await view.listKeyVersions(Buffer.from(`${prefix}namespaces/${namespace}`));
     if (versions.length > 0) return versions;
   }
   return [];
 }
 
 async function isBeingDeleted(view: KeyView, version: KeyVersion): Promise<boolean> {
-  let isSo = false;
-  await view.read([version], (_, value) => {
+  let hasDeletionTimestamp = false;
+  await view.readValues([version], (_, value) => {
     const metadata = decodeObject(value)?.object['metadata'] as Readonly<Record<string, unknown>> | undefined;
-    isSo = metadata?.['deletionTimestamp'] !== undefined;
+    hasDeletionTimestamp = metadata?.['deletionTimestamp'] !== undefined;
   });
-  return isSo;
+  return hasDeletionTimestamp;
 }

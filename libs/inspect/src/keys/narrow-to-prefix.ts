@@ -27,9 +27,9 @@ export async function narrowToPrefix(
     throw opaqueSnapshotError(summary.id, 'it is an opaque snapshot, stored without decoding');
   const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
   const liveKeys = new LiveKeys();
-  let total = 0;
+  let matchingRowCount = 0;
   /** The revision of the first deletion after the last write. */
-  let deletedFrom = 0;
+  let firstDeletionRevision = 0;
   await forEachKeyRow(
     snapshot,
     createTableLoader(cluster, map.tables),
@@ -42,21 +42,21 @@ export async function narrowToPrefix(
         return;
       }
       if (!startsWith(key, 0, key.length, prefix)) return;
-      markLive(rowTrackers[chunk]!, row, rows.size(row));
-      liveKeys.add(key, rows.main(row), rows.sub(row), rows.isTombstone(row), 0);
-      deletedFrom = rows.isTombstone(row) ? deletedFrom || rows.main(row) : 0;
-      total++;
+      markLive(rowTrackers[chunk]!, row, rows.boltRowSize(row));
+      liveKeys.add(key, rows.mainRevision(row), rows.subRevision(row), rows.isTombstone(row), 0);
+      firstDeletionRevision = rows.isTombstone(row) ? firstDeletionRevision || rows.mainRevision(row) : 0;
+      matchingRowCount++;
     },
     signal,
   );
-  const keys = liveKeys.countByGroup(1)[0]!;
-  if (keys === 0) throw noKeysWithPrefixError(snapshot, prefix, deletedFrom - 1);
+  const liveKeyCount = liveKeys.countByGroup(1)[0]!;
+  if (liveKeyCount === 0) throw noKeysWithPrefixError(snapshot, prefix, firstDeletionRevision - 1);
   return {
     ...snapshot,
-    summary: { ...summary, rows: { ...summary.rows, total } },
+    summary: { ...summary, rows: { ...summary.rows, total: matchingRowCount } },
     map: { ...map, rowChunks: rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) },
     original: { summary: original.summary, map: original.map },
-    keySubset: { prefix, keys },
+    keySubset: { prefix, keys: liveKeyCount },
   };
 }
 
@@ -67,20 +67,21 @@ function opaqueSnapshotError(id: string, reason: string): SnapshotOperationError
   });
 }
 
-/** @param before the last revision before the keys were deleted */
+/** @param revisionBeforeDeletion the last revision before the keys were deleted */
 function noKeysWithPrefixError(
   { summary, original }: OpenedSnapshot,
   prefix: Uint8Array,
-  before: number,
+  revisionBeforeDeletion: number,
 ): SnapshotOperationError {
   const { id, revision } = summary;
-  const isHeld = before >= getRevisionRange(original?.summary ?? summary).from;
+  const hasRevisionBeforeDeletion =
+    revisionBeforeDeletion >= getRevisionRange(original?.summary ?? summary).from;
   return new SnapshotOperationError(
     'look.no-such-key',
-    `no key begins with ${formatKey(decodeLatin1(prefix))} in snapshot ${id}, at revision ${revision}${isHeld ? `: their deletion began at revision ${before + 1}` : ''}`,
+    `no key begins with ${formatKey(decodeLatin1(prefix))} in snapshot ${id}, at revision ${revision}${hasRevisionBeforeDeletion ? `: their deletion began at revision ${revisionBeforeDeletion + 1}` : ''}`,
     {
-      advice: isHeld
-        ? `Add --revision ${before} to get the state before the deletion.`
+      advice: hasRevisionBeforeDeletion
+        ? `Add --revision ${revisionBeforeDeletion} to get the state before the deletion.`
         : 'Run `etcd-kloset ls` to list the keys, or `etcd-kloset restore-points` to find an older restore point.',
       context: { snapshot: id },
     },

@@ -1,7 +1,7 @@
 import {
   parseResourceFromCrd,
   decodeObject,
-  resolveObjectName,
+  listEtcdKeysForKubectlName,
   type KnownTypes,
   KubernetesError,
   parseObjectKey,
@@ -37,7 +37,7 @@ export async function findEntriesByName(
     const entry = await findEntry(view, key);
     return entry === undefined ? [] : [entry];
   };
-  return resolveName(view, words, namespace, {
+  return resolveNameToEntries(view, words, namespace, {
     find: findKeyEntries,
     findBelow: (prefix) => listEntriesWithPrefix(view, prefix),
   });
@@ -49,12 +49,15 @@ export async function findVersionsByName(
   words: string,
   namespace?: string,
 ): Promise<readonly KeyVersion[]> {
-  const findKeyVersions = (key: Uint8Array): Promise<readonly KeyVersion[]> => view.versions(key);
-  const findBelow = async (prefix: Uint8Array): Promise<readonly KeyVersion[]> =>
+  const findKeyVersions = (key: Uint8Array): Promise<readonly KeyVersion[]> => view.listKeyVersions(key);
+  const findVersionsWithPrefix = async (prefix: Uint8Array): Promise<readonly KeyVersion[]> =>
     (
       await Promise.all((await listEntriesWithPrefix(view, prefix)).map(({ key }) => findKeyVersions(key)))
     ).flat();
-  return resolveName(view, words, namespace, { find: findKeyVersions, findBelow });
+  return resolveNameToEntries(view, words, namespace, {
+    find: findKeyVersions,
+    findBelow: findVersionsWithPrefix,
+  });
 }
 
 /**
@@ -70,7 +73,7 @@ export async function expandKindAndNames(
   let customResources: Promise<readonly Resource[]> | undefined;
   const options = {
     prefixes: view.kubernetes,
-    defined: () => (customResources ??= readCustomResources(view)),
+    loadCustomResources: () => (customResources ??= readCustomResources(view)),
   };
   const isKind = async (word: string): Promise<boolean> =>
     (await listCandidateKeysForName(word, options)).length > 0;
@@ -79,7 +82,7 @@ export async function expandKindAndNames(
   return names.map((name) => `${kind}/${name}`);
 }
 
-async function resolveName<Found extends KeyEntry>(
+async function resolveNameToEntries<Found extends KeyEntry>(
   view: KeyView,
   words: string,
   namespace: string | undefined,
@@ -91,13 +94,13 @@ async function resolveName<Found extends KeyEntry>(
   const candidateKeys = await listCandidateKeysForName(words, {
     namespace,
     prefixes: view.kubernetes,
-    defined: () => readCustomResources(view),
+    loadCustomResources: () => readCustomResources(view),
   });
   for (const candidateKey of candidateKeys) {
     const matches = await (candidateKey.endsWith('/') ? findBelow : find)(Buffer.from(candidateKey));
     if (matches.length > 0) return matches;
   }
-  throw await missingKeyError(view, words, { typed: literalKey, places: candidateKeys, namespace });
+  throw await missingKeyError(view, words, { typed: literalKey, candidateKeys, namespace });
 }
 
 export async function findEntry(view: KeyView, key: Uint8Array): Promise<KeyEntry | undefined> {
@@ -149,20 +152,20 @@ export async function resolveKeyRange(
       : await listCandidateKeysForName(words, {
           namespace,
           prefixes,
-          defined: () => readCustomResources(...views),
+          loadCustomResources: () => readCustomResources(...views),
         });
   for (const candidateKey of candidateKeys) {
-    const isOne = !candidateKey.endsWith('/');
+    const namesSingleObject = !candidateKey.endsWith('/');
     const exactKey = decodeLatin1(Buffer.from(candidateKey));
     const range = {
       prefix: Buffer.from(candidateKey),
-      ...(isOne && { isWanted: (key: string) => key === exactKey }),
+      ...(namesSingleObject && { isWanted: (key: string) => key === exactKey }),
     };
     if (await hasKeysInRange(views, range)) return range;
     ranges.push(range);
   }
   const isInAnyRange = (key: string): boolean => ranges.some((range) => isInKeyRange(range, key));
-  throw await emptyRangeError(views, words, { places: candidateKeys, namespace, isMeant: isInAnyRange });
+  throw await emptyRangeError(views, words, { candidateKeys, namespace, isMeant: isInAnyRange });
 }
 
 export function isInKeyRange({ prefix, isWanted }: NamedRange, key: string): boolean {
@@ -217,28 +220,28 @@ interface PlaceOptions {
   /** The key prefixes of the Kubernetes API servers. */
   readonly prefixes: readonly string[];
   /** Loads the custom resources. It is called only if the name is not a built-in resource. */
-  readonly defined: () => Promise<readonly Resource[]>;
+  readonly loadCustomResources: () => Promise<readonly Resource[]>;
 }
 
 /** Returns the keys at which a kubectl-style name could be stored. Empty if the name is not a resource. */
 export async function listCandidateKeysForName(
   words: string,
-  { namespace, prefixes, defined }: PlaceOptions,
+  { namespace, prefixes, loadCustomResources }: PlaceOptions,
 ): Promise<readonly string[]> {
   if (prefixes.length === 0 || words.startsWith('/')) return [];
   const options = { prefixes, ...(namespace !== undefined && { namespace }) };
   return (
     tryResolveResourceKeys(words, options) ??
-    tryResolveResourceKeys(words, { ...options, customResources: await defined() }) ??
+    tryResolveResourceKeys(words, { ...options, customResources: await loadCustomResources() }) ??
     []
   );
 }
 
 function tryResolveResourceKeys(
-  ...lookupArguments: Parameters<typeof resolveObjectName>
+  ...lookupArguments: Parameters<typeof listEtcdKeysForKubectlName>
 ): readonly string[] | undefined {
   try {
-    return resolveObjectName(...lookupArguments);
+    return listEtcdKeysForKubectlName(...lookupArguments);
   } catch (error) {
     if (error instanceof KubernetesError) return undefined;
     throw error;
@@ -258,7 +261,7 @@ async function readResourcesFromCrds(
   definitions: readonly KeyEntry[],
 ): Promise<readonly Resource[]> {
   const resources: Resource[] = [];
-  await view.read(definitions, (_, value) => {
+  await view.readValues(definitions, (_, value) => {
     const object = decodeObject(value)?.object;
     const resource = object && parseResourceFromCrd(object);
     if (resource !== undefined) resources.push(resource);

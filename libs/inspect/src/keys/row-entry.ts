@@ -109,7 +109,7 @@ export function listDeletedKeysAt(
     if (!row.isTombstone) version = new RowEntry(row, sourceOf(row.chunk), '');
     else if (version !== undefined) {
       version.latin1 = row.key;
-      deletion = { entry: version, at: row.main };
+      deletion = { entry: version, deletionRevision: row.main };
       version = undefined;
     }
   }

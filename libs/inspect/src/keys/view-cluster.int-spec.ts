@@ -2,7 +2,7 @@ import {
   describeWith,
   type EtcdClient,
   EtcdCluster,
-  fillKube,
+  fillEtcdWithKubeObjects,
   requireEtcd,
   testedEtcdVersions,
 } from '@etcd-kloset/testing';
@@ -20,7 +20,7 @@ for (const version of testedEtcdVersions()) {
 
     beforeAll(async () => {
       cluster = await EtcdCluster.start({ version, tls: 'mutual', auth: true });
-      etcd = await cluster.client();
+      etcd = await cluster.createClient();
     });
     afterEach(async () => {
       await Promise.all(views.splice(0).map((view) => view.close()));
@@ -41,7 +41,7 @@ for (const version of testedEtcdVersions()) {
     }
     async function readAllValues(of: ClusterView, entries: readonly KeyEntry[]): Promise<string[]> {
       const values: string[] = [];
-      await of.read(entries, (at, value) => void (values[at] = Buffer.from(value).toString('latin1')));
+      await of.readValues(entries, (at, value) => void (values[at] = Buffer.from(value).toString('latin1')));
       return values;
     }
 
@@ -75,7 +75,7 @@ for (const version of testedEtcdVersions()) {
       const wanted = entries.filter((_, i) => i % 3000 !== 3).reverse();
       const wrong: string[] = [];
       let read = 0;
-      await looked.read(wanted, (at, value) => {
+      await looked.readValues(wanted, (at, value) => {
         const { latin1 } = wanted[at]!;
         const name = latin1.split('/').at(-1)!;
         const truly = latin1.startsWith('/much/') ? large(Number(name)) : Buffer.from(name);
@@ -104,10 +104,10 @@ for (const version of testedEtcdVersions()) {
       for (const value of ['gone', undefined, 'one', 'two', 'three'])
         await (value === undefined ? etcd.delete(key) : etcd.put(key, value));
       const looked = await view();
-      const versions = await looked.versions(key);
+      const versions = await looked.listKeyVersions(key);
       expect(versions.map(({ version }) => version)).toEqual([1, 2, 3]);
       expect(await readAllValues(looked, versions)).toEqual(['one', 'two', 'three']);
-      expect(await looked.versions(Buffer.from('never'))).toEqual([]);
+      expect(await looked.listKeyVersions(Buffer.from('never'))).toEqual([]);
     });
 
     it('stays at its revision until a compaction, after which only unchanged keys are readable', async () => {
@@ -130,7 +130,7 @@ for (const version of testedEtcdVersions()) {
 
     /** Writes and returns a few objects in the format of Kubernetes. */
     async function kubernetesRows() {
-      await fillKube(etcd, { scale: 0.001 });
+      await fillEtcdWithKubeObjects(etcd, { scale: 0.001 });
       return etcd.range('/registry/', { rangeEnd: '/registry0', limit: 20 });
     }
   });

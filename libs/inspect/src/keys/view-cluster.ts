@@ -92,8 +92,8 @@ class LiveView implements ClusterView {
       const prefix =
         KNOWN_PREFIXES.find((knownPrefix) => key.startsWith(knownPrefix)) ?? detectApiServerPrefix(firstKey);
       if (prefix !== undefined && !this.kubernetes.includes(prefix)) this.kubernetes.push(prefix);
-      const slash = key.indexOf('/', 1);
-      const skippedPrefix = prefix !== undefined && prefix !== '/' ? prefix : key.slice(0, slash + 1);
+      const slashIndex = key.indexOf('/', 1);
+      const skippedPrefix = prefix !== undefined && prefix !== '/' ? prefix : key.slice(0, slashIndex + 1);
       startKey =
         skippedPrefix === '' ? `${key}\0` : toKeyBounds({ prefix: Buffer.from(skippedPrefix, 'latin1') }).to!;
     }
@@ -117,16 +117,19 @@ class LiveView implements ClusterView {
   }
 
   /** Reads adjacent keys with range requests of about `ANSWER_BYTES` each. */
-  async read(entries: readonly KeyEntry[], take: ValueCallback, signal?: AbortSignal): Promise<void> {
+  async readValues(entries: readonly KeyEntry[], take: ValueCallback, signal?: AbortSignal): Promise<void> {
     await forEachConcurrently(groupAdjacentEntries(entries), { atOnce: RUNS_AT_ONCE }, async (run) => {
       let limit = FIRST_VALUES;
       for (let doneCount = 0; doneCount < run.length;) {
         signal?.throwIfAborted();
-        const part = run.slice(doneCount, doneCount + limit);
-        const values = await unlessAborted(this.#readAdjacentValues(part.map(({ entry }) => entry)), signal);
+        const entryBatch = run.slice(doneCount, doneCount + limit);
+        const values = await unlessAborted(
+          this.#readAdjacentValues(entryBatch.map(({ entry }) => entry)),
+          signal,
+        );
         for (const [i, { value, lease }] of values.entries()) {
-          part[i]!.entry.lease ||= lease;
-          await take(part[i]!.at, value);
+          entryBatch[i]!.entry.lease ||= lease;
+          await take(entryBatch[i]!.at, value);
         }
         doneCount += values.length;
         const bytes = values.reduce((sum, { value }) => sum + value.length, 0);
@@ -138,7 +141,7 @@ class LiveView implements ClusterView {
   /**
    * Returns only the versions since the key was last created, because a range request cannot see deletions.
    */
-  async versions(key: Uint8Array): Promise<readonly KeyVersion[]> {
+  async listKeyVersions(key: Uint8Array): Promise<readonly KeyVersion[]> {
     const versions: LiveEntry[] = [];
     let revision: bigint | undefined;
     for (;;) {
@@ -168,7 +171,7 @@ class LiveView implements ClusterView {
     { limit, keysOnly }: { readonly limit: number; readonly keysOnly?: boolean },
   ): Promise<FoundKeys> {
     try {
-      return await this.#client.readPage({
+      return await this.#client.readKeyValuePage({
         // etcd rejects an empty key, so start at the smallest valid one.
         key: from === '' ? NO_END : Buffer.from(from, 'latin1'),
         rangeEnd: to === undefined ? NO_END : Buffer.from(to, 'latin1'),
@@ -217,7 +220,7 @@ class LiveEntry implements KeyVersion {
   readonly valueSize = NaN;
   /** Two entries are adjacent if they have the same `listing` and consecutive `place` numbers. */
   readonly listing: Listing;
-  readonly place: number;
+  readonly positionInListing: number;
 
   constructor(storedKey: StoredKey, listing: Listing, place: number) {
     this.latin1 = decodeLatin1(storedKey.key);
@@ -226,7 +229,7 @@ class LiveEntry implements KeyVersion {
     this.version = Number(storedKey.version);
     this.lease = storedKey.lease;
     this.listing = listing;
-    this.place = place;
+    this.positionInListing = place;
   }
 
   get key(): Uint8Array {
@@ -245,16 +248,16 @@ function groupAdjacentEntries(entries: readonly KeyEntry[]): RequestedEntry[][] 
     if (!(entry instanceof LiveEntry)) throw new TypeError(`the key ${entry.latin1} belongs to another view`);
     return { entry, at };
   });
-  const runs: RequestedEntry[][] = [];
+  const adjacentEntryGroups: RequestedEntry[][] = [];
   let previousEntry: LiveEntry | undefined;
   for (const requestedEntry of requestedEntries.sort((a, b) => (a.entry.latin1 < b.entry.latin1 ? -1 : 1))) {
-    const { listing, place } = requestedEntry.entry;
-    if (previousEntry?.listing === listing && previousEntry.place + 1 === place)
-      runs.at(-1)!.push(requestedEntry);
-    else runs.push([requestedEntry]);
+    const { listing, positionInListing } = requestedEntry.entry;
+    if (previousEntry?.listing === listing && previousEntry.positionInListing + 1 === positionInListing)
+      adjacentEntryGroups.at(-1)!.push(requestedEntry);
+    else adjacentEntryGroups.push([requestedEntry]);
     previousEntry = requestedEntry.entry;
   }
-  return runs;
+  return adjacentEntryGroups;
 }
 
 function detectApiServerPrefix({ key, value }: StoredKey): string | undefined {

@@ -28,7 +28,10 @@ const database = buildEtcdFile([
 async function readAllValues(view: KeyView): Promise<Record<string, string>> {
   const values: Record<string, string> = {};
   for await (const block of view.entries())
-    await view.read(block, (at, value) => void (values[block[at]!.latin1] = Buffer.from(value).toString()));
+    await view.readValues(
+      block,
+      (at, value) => void (values[block[at]!.latin1] = Buffer.from(value).toString()),
+    );
   await view.close();
   return values;
 }

@@ -67,11 +67,11 @@ async function createRowsView(
   const revision = options.revision ?? lastRevision;
   requireRevisionInRange(title, revision, compactRevision, lastRevision);
   await database.warnOnBadChecksum(options);
-  const onRaw = (): never => {
+  const rejectUndecodableRow = (): never => {
     throw database.undecodableError('some of its rows are not in the encoding that etcd writes');
   };
-  const sources = chunks.map((_, at) => `${source}.${at}`);
-  const getChunkSource = (chunk: number): string => sources[chunk]!;
+  const chunkSourceIds = chunks.map((_, at) => `${source}.${at}`);
+  const getChunkSource = (chunk: number): string => chunkSourceIds[chunk]!;
   return {
     title,
     revision,
@@ -80,23 +80,23 @@ async function createRowsView(
     entries: (range = {}) =>
       iterateLiveKeysAt(
         revision,
-        iterateRowsByKey(chunks, toKeyBounds(range), onRaw),
+        iterateRowsByKey(chunks, toKeyBounds(range), rejectUndecodableRow),
         getChunkSource,
         range.signal,
       ),
-    read: (entries, take, signal = options.signal) => database.read(entries, take, signal),
-    versions(key) {
+    readValues: (entries, take, signal = options.signal) => database.readValues(entries, take, signal),
+    listKeyVersions(key) {
       const startKey = decodeLatin1(key);
-      const rows = iterateRowsByKey(chunks, { from: startKey, to: `${startKey}\0` }, onRaw);
+      const rows = iterateRowsByKey(chunks, { from: startKey, to: `${startKey}\0` }, rejectUndecodableRow);
       return Promise.resolve(
         Array.from(rows, (row) => new RowEntry(row, getChunkSource(row.chunk), row.key)),
       );
     },
-    deleted: (isWanted, withRecreated) =>
+    listDeletedKeys: (isWanted, withRecreated) =>
       Promise.resolve(
         listDeletedKeysAt(
           revision,
-          iterateRowsByKey(chunks, {}, onRaw),
+          iterateRowsByKey(chunks, {}, rejectUndecodableRow),
           getChunkSource,
           isWanted,
           withRecreated,

@@ -131,7 +131,7 @@ describe.each([
     const entries = await all(looked);
     expect(entries.map(keyFor)).toEqual([...model.keys()].sort(bytewise));
     const values: string[] = [];
-    await looked.read(entries, (at, value) => void (values[at] = Buffer.from(value).toString('hex')));
+    await looked.readValues(entries, (at, value) => void (values[at] = Buffer.from(value).toString('hex')));
     for (const [at, entry] of entries.entries()) {
       const { main, value, lease } = model.get(keyFor(entry))!;
       expect([entry.modRevision, entry.lease, entry.valueSize]).toEqual([main, lease, value!.length]);
@@ -154,7 +154,7 @@ describe.each([
 
   it('returns every version of a key that was not compacted', async () => {
     const key = '/a/b';
-    const versions = await (await look(1, { revision: COMPACTED })).versions(Buffer.from(key));
+    const versions = await (await look(1, { revision: COMPACTED })).listKeyVersions(Buffer.from(key));
     const held = compacted(writes, COMPACTED).filter((write) => write.key === key);
     expect(versions.map(({ modRevision, isDeleted }) => [modRevision, isDeleted])).toEqual(
       held.map(({ main, value }) => [main, value === undefined]),
@@ -171,10 +171,14 @@ describe.each([
     });
     expect(expected.length).toBeGreaterThan(0);
     const looked = await look(1, { revision });
-    const deleted = await looked.deleted!((key) => key !== decodeLatin1(Buffer.from('/unchanged')));
-    const found = deleted.map(({ entry, at }) => [keyFor(entry), entry.modRevision, at]);
+    const deleted = await looked.listDeletedKeys!((key) => key !== decodeLatin1(Buffer.from('/unchanged')));
+    const found = deleted.map(({ entry, deletionRevision }) => [
+      keyFor(entry),
+      entry.modRevision,
+      deletionRevision,
+    ]);
     expect(found.sort()).toEqual(expected.sort());
-    expect(await looked.deleted!(() => false)).toEqual([]);
+    expect(await looked.listDeletedKeys!(() => false)).toEqual([]);
   });
 
   it.each([
@@ -213,7 +217,7 @@ describe('a view of a snapshot', () => {
     const { rowChunks } = (await openSnapshot(test.cluster.store, test.ring, ids[0]!)).map;
     const [entry] = await all(looked, { prefix: Buffer.from('/a/b') });
     const before = storage.counts.get;
-    await looked.read([entry!], () => undefined);
+    await looked.readValues([entry!], () => undefined);
     expect([before, storage.counts.get - before]).toEqual([1 + rowChunks.length, 1]);
   });
 

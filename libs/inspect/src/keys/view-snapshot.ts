@@ -16,7 +16,7 @@ import {
 } from '@etcd-kloset/snapshot-io';
 import { extendToRevision, getRevisionRange, type WantedChunks } from '@etcd-kloset/restore';
 import { toKeyBounds, type KeyEntry, type KeyView, decodeLatin1, type ValueCallback } from './key-view.ts';
-import { cacheKeys, readCachedKeys, countRows } from './key-list-cache.ts';
+import { passThroughAndCacheKeys, readCachedKeys, countRows } from './key-list-cache.ts';
 import { iterateLiveKeysAt, listDeletedKeysAt, RowEntry } from './row-entry.ts';
 
 export interface ViewOptions {
@@ -57,18 +57,18 @@ export async function viewSnapshot(
   const snapshot = await extendToRevision(baseSnapshot, revision, signal);
   const { summary, map } = snapshot;
   const cluster = abortableCluster(snapshot.cluster, signal);
-  const readChunks = (): Promise<readonly IndexedChunk[]> =>
+  const readChunkIndexes = (): Promise<readonly IndexedChunk[]> =>
     mapConcurrently(map.rowChunks, SECTIONS_AT_ONCE, async (chunk) => ({
       index: await readChunkIndexSection(cluster, chunk, signal),
       live: chunk.live,
     }));
   // Only the snapshot's own last revision is cached, because the change log keeps growing.
-  const isLast = snapshot === baseSnapshot && revision === summary.revision;
-  const cachedKeys = isLast ? await readCachedKeys(snapshot) : undefined;
-  let chunks = cachedKeys === undefined ? await readChunks() : undefined;
-  const sizes = new Map(map.rowChunks.map(({ digest, objectSize }) => [digest, objectSize]));
+  const isAtSnapshotRevision = snapshot === baseSnapshot && revision === summary.revision;
+  const cachedKeys = isAtSnapshotRevision ? await readCachedKeys(snapshot) : undefined;
+  let chunkIndexes = cachedKeys === undefined ? await readChunkIndexes() : undefined;
+  const chunkSizesByDigest = new Map(map.rowChunks.map(({ digest, objectSize }) => [digest, objectSize]));
   const baseChunkCount = baseSnapshot.map.rowChunks.length;
-  const onRaw = (): never => {
+  const rejectUndecodableRow = (): never => {
     throw opaqueSnapshotError(summary.id, 'some of its rows are not in the encoding that etcd writes');
   };
   const getChunkSource = (chunk: number): string =>
@@ -77,7 +77,7 @@ export async function viewSnapshot(
   return {
     title: `snapshot ${summary.id}`,
     heldBytes:
-      chunks?.reduce((sum, { index }) => sum + index.byteLength, 0) ??
+      chunkIndexes?.reduce((sum, { index }) => sum + index.byteLength, 0) ??
       cachedKeys!.byteLength + countRows(map) * SECTION_ROW_BYTES,
     revision,
     compactRevision: summary.compactRevision,
@@ -88,28 +88,33 @@ export async function viewSnapshot(
       const bounds = toKeyBounds(range);
       const entries = iterateLiveKeysAt(
         revision,
-        iterateRowsByKey(chunks!, bounds, onRaw),
+        iterateRowsByKey(chunkIndexes!, bounds, rejectUndecodableRow),
         getChunkSource,
         range.signal,
       );
-      const areAll = bounds.from === '' && bounds.to === undefined;
-      return isLast && areAll ? cacheKeys(snapshot, entries) : entries;
+      const coversAllKeys = bounds.from === '' && bounds.to === undefined;
+      return isAtSnapshotRevision && coversAllKeys ? passThroughAndCacheKeys(snapshot, entries) : entries;
     },
 
-    read: (entries, take, stop = signal) => readValues(snapshot.cluster, sizes, entries, take, stop),
+    readValues: (entries, onValue, readSignal = signal) =>
+      readValues(snapshot.cluster, chunkSizesByDigest, entries, onValue, readSignal),
 
-    async versions(key: Uint8Array) {
+    async listKeyVersions(key: Uint8Array) {
       const startKey = decodeLatin1(key);
-      chunks ??= await readChunks();
-      const rows = iterateRowsByKey(chunks, { from: startKey, to: `${startKey}\0` }, onRaw);
+      chunkIndexes ??= await readChunkIndexes();
+      const rows = iterateRowsByKey(
+        chunkIndexes,
+        { from: startKey, to: `${startKey}\0` },
+        rejectUndecodableRow,
+      );
       return Array.from(rows, (row) => new RowEntry(row, getChunkSource(row.chunk), row.key));
     },
 
-    async deleted(isWanted, withRecreated) {
-      chunks ??= await readChunks();
+    async listDeletedKeys(isWanted, withRecreated) {
+      chunkIndexes ??= await readChunkIndexes();
       return listDeletedKeysAt(
         revision,
-        iterateRowsByKey(chunks, {}, onRaw),
+        iterateRowsByKey(chunkIndexes, {}, rejectUndecodableRow),
         getChunkSource,
         isWanted,
         withRecreated,
@@ -123,38 +128,38 @@ export async function viewSnapshot(
 /**
  * Reads the values of entries from the chunks of a cluster, downloading each chunk once.
  *
- * @param sizes chunk sizes by digest
+ * @param chunkSizesByDigest chunk sizes by digest
  */
 export async function readValues(
   cluster: Cluster,
-  sizes: ReadonlyMap<string, number>,
+  chunkSizesByDigest: ReadonlyMap<string, number>,
   entries: readonly KeyEntry[],
-  take: ValueCallback,
+  onValue: ValueCallback,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { store, ring, id } = abortableCluster(cluster, signal);
   const positionsByChunk = new Map<string, number[]>();
   for (const [index, entry] of entries.entries()) {
     const digest = asRowEntry(entry).source.replace(CHANGE_LOG_TAG, '');
-    const positions = positionsByChunk.get(digest);
-    if (positions === undefined) positionsByChunk.set(digest, [index]);
-    else positions.push(index);
+    const entryIndexes = positionsByChunk.get(digest);
+    if (entryIndexes === undefined) positionsByChunk.set(digest, [index]);
+    else entryIndexes.push(index);
   }
-  const keys = { store: ring.store, cluster: id };
+  const chunkContext = { store: ring.store, cluster: id };
   await forEachConcurrently(
     [...positionsByChunk],
     { atOnce: CHUNKS_AT_ONCE },
-    async ([digest, positions]) => {
-      const bytes = await readChunk({ store, id }, digest, sizes.get(digest));
+    async ([digest, entryIndexes]) => {
+      const bytes = await readChunk({ store, id }, digest, chunkSizesByDigest.get(digest));
       const values = openChunk(
         bytes,
         (epoch) => ring.dataPrivateKey(epoch),
-        keys,
+        chunkContext,
         chunkName(id, digest),
-      ).values();
-      for (const index of positions) {
+      ).decryptValues();
+      for (const index of entryIndexes) {
         const { valueStart, valueSize } = asRowEntry(entries[index]!);
-        await take(index, values.subarray(valueStart, valueStart + valueSize));
+        await onValue(index, values.subarray(valueStart, valueStart + valueSize));
       }
     },
   );

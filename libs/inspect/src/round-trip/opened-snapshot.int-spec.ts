@@ -51,7 +51,7 @@ for (const version of testedEtcdVersions()) {
       scratch = new ScratchFolder();
       test = await makeTestStore();
       cluster = await EtcdCluster.start({ version });
-      client = await cluster.client();
+      client = await cluster.createClient();
       await writeAtRandom(client, 150);
       await client.compact((await client.status()).revision - 20n, true);
       await writeAtRandom(client, 250);
@@ -278,7 +278,7 @@ for (const version of testedEtcdVersions()) {
           const entries: KeyEntry[] = [];
           for await (const block of view.entries()) entries.push(...block);
           const found = entries.map(({ latin1 }) => ({ key: latin1, value: '' }));
-          await view.read(entries, (at, value) => void (found[at]!.value = String(value)));
+          await view.readValues(entries, (at, value) => void (found[at]!.value = String(value)));
           expect(found).toEqual(keys.map(({ key, value }) => ({ key, value })));
         }
         expect(last - first).toBeGreaterThan(100);

@@ -9,7 +9,7 @@ for (const version of testedEtcdVersions()) {
       const cluster = await EtcdCluster.start({ version, learners: 1, flags: ['--snapshot-count=5'] });
       try {
         const [first] = cluster.members;
-        const client = await cluster.client();
+        const client = await cluster.createClient();
         for (let i = 0; i < 20; i++) await client.put('a', String(i));
         // etcd commits its database only every 100 ms, so poll.
         const namesIn = async (log?: string): Promise<string[]> => {
@@ -32,7 +32,7 @@ for (const version of testedEtcdVersions()) {
       const cluster = await EtcdCluster.start({ version, learners: 1, flags });
       try {
         const { dataDir } = cluster.members[0]!;
-        const client = await cluster.client();
+        const client = await cluster.createClient();
         const waitForLearners = async (count: number): Promise<readonly string[]> => {
           for (let left = 100; ; left--) {
             await client.put('a', String(left));

@@ -54,25 +54,25 @@ export async function countKeys(
   const { summary, map } = snapshot;
   const cluster = abortableCluster(snapshot.cluster, signal);
   const groups = createPrefixGroups();
-  const apiServers = listKubernetesKeyPrefixes(summary).map((prefix) => Buffer.from(prefix, 'latin1'));
+  const apiServerPrefixes = listKubernetesKeyPrefixes(summary).map((prefix) => Buffer.from(prefix, 'latin1'));
   const liveKeys = new LiveKeys();
   const expectedBytes = map.rowChunks.reduce((sum, { objectSize }) => sum + objectSize, 0);
   let bytes = 0;
   if (summary.encoding === 'rows') {
     for (const [index, chunk] of map.rowChunks.entries()) {
       signal?.throwIfAborted();
-      await countKeysInChunk(cluster, chunk, apiServers, groups, liveKeys);
+      await countKeysInChunk(cluster, chunk, apiServerPrefixes, groups, liveKeys);
       bytes += chunk.objectSize;
       progress?.({ stage: 'check', objects: index + 1, bytes, expected: expectedBytes });
     }
   }
   const liveCounts = liveKeys.countByGroup(groups.all.length);
-  const prefixes = groups.all
+  const prefixCounts = groups.all
     .map((group, i): PrefixCounts => ({ ...group, keys: liveCounts[i]! }))
     .sort((a, b) => b.bytes - a.bytes || (a.prefix < b.prefix ? -1 : 1));
   const sumField = (field: 'keys' | 'rows' | 'bytes') =>
-    prefixes.reduce((total, each) => total + each[field], 0);
-  return { prefixes, keys: sumField('keys'), rows: sumField('rows'), bytes: sumField('bytes') };
+    prefixCounts.reduce((total, each) => total + each[field], 0);
+  return { prefixes: prefixCounts, keys: sumField('keys'), rows: sumField('rows'), bytes: sumField('bytes') };
 }
 
 interface Group {
@@ -84,9 +84,9 @@ interface Group {
 async function countKeysInChunk(
   cluster: Cluster,
   chunk: RowChunk,
-  apiServers: readonly Uint8Array[],
+  apiServerPrefixes: readonly Uint8Array[],
   groups: ReturnType<typeof createPrefixGroups>,
-  live: LiveKeys,
+  liveKeys: LiveKeys,
 ): Promise<void> {
   const { ring, id } = cluster;
   const name = chunkName(id, chunk.digest);
@@ -96,14 +96,17 @@ async function countKeysInChunk(
     { store: ring.store, cluster: id },
     name,
   );
-  const rows = decodeRowsPayload(openedChunk.index(), undefined);
+  const rows = decodeRowsPayload(openedChunk.decryptIndex(), undefined);
   for (let row = 0; row < rows.count; row++) {
     if (chunk.live !== undefined && (chunk.live[row >>> 3]! & (1 << (row & 7))) === 0) continue;
     const key = rows.userKey(row);
-    const group = groups.of(key === undefined ? RAW : groupingPrefixOfKey(key, apiServers));
-    groups.all[group]!.rows++;
-    groups.all[group]!.bytes += rows.size(row);
-    if (key !== undefined) live.add(key, rows.main(row), rows.sub(row), rows.isTombstone(row), group);
+    const groupIndex = groups.getOrAddIndex(
+      key === undefined ? RAW : groupingPrefixOfKey(key, apiServerPrefixes),
+    );
+    groups.all[groupIndex]!.rows++;
+    groups.all[groupIndex]!.bytes += rows.boltRowSize(row);
+    if (key !== undefined)
+      liveKeys.add(key, rows.mainRevision(row), rows.subRevision(row), rows.isTombstone(row), groupIndex);
   }
 }
 
@@ -112,10 +115,11 @@ function createPrefixGroups() {
   const indexByPrefix = new Map<string, number>();
   return {
     all: groups,
-    of(prefix: string): number {
-      const existingGroup = indexByPrefix.get(prefix);
-      if (existingGroup !== undefined) return existingGroup;
-      if (groups.length >= MOST_PREFIXES && prefix !== OTHER_PREFIXES) return this.of(OTHER_PREFIXES);
+    getOrAddIndex(prefix: string): number {
+      const existingIndex = indexByPrefix.get(prefix);
+      if (existingIndex !== undefined) return existingIndex;
+      if (groups.length >= MOST_PREFIXES && prefix !== OTHER_PREFIXES)
+        return this.getOrAddIndex(OTHER_PREFIXES);
       groups.push({ prefix, rows: 0, bytes: 0 });
       indexByPrefix.set(prefix, groups.length - 1);
       return groups.length - 1;
@@ -132,14 +136,15 @@ export const NO_PREFIX = '(no prefix)';
  * Returns the prefix under which a key is counted: the resource for a Kubernetes key (`/registry/pods`), or
  * else the first path component (`/app`, `app`). Bytes that are not printable ASCII are escaped as `\xNN`.
  *
- * @param apiServers the key prefixes of the Kubernetes API servers, each with a slash at both ends
+ * @param apiServerPrefixes the key prefixes of the Kubernetes API servers, each with a slash at both ends
  */
-export function groupingPrefixOfKey(key: Uint8Array, apiServers: readonly Uint8Array[]): string {
-  const apiServer = apiServers.find((prefix) => startsWith(key, 0, key.length, prefix));
-  const slash = key.indexOf(SLASH, apiServer?.length ?? 1);
-  if (slash >= 0) return toPrintableText(key.subarray(0, slash));
+export function groupingPrefixOfKey(key: Uint8Array, apiServerPrefixes: readonly Uint8Array[]): string {
+  const apiServerPrefix = apiServerPrefixes.find((prefix) => startsWith(key, 0, key.length, prefix));
+  const slashIndex = key.indexOf(SLASH, apiServerPrefix?.length ?? 1);
+  if (slashIndex >= 0) return toPrintableText(key.subarray(0, slashIndex));
   // The key has no further slash, so it is counted under its parent folder.
-  if (apiServer !== undefined && apiServer.length > 1) return toPrintableText(apiServer.subarray(0, -1));
+  if (apiServerPrefix !== undefined && apiServerPrefix.length > 1)
+    return toPrintableText(apiServerPrefix.subarray(0, -1));
   return key[0] === SLASH ? '/' : NO_PREFIX;
 }
 

@@ -66,7 +66,7 @@ describe('readMemberData', () => {
     const until = (last: number): Write[] =>
       Array.from({ length: last }, (_, i) => ({ main: i + 1, key: `/k/${i}`, value: 'x' }));
     const snapshot = await saved([...until(30), { main: 31, key: '/k/0', value: undefined }]);
-    expect(await (await holding(until(30))).compare(snapshot)).toEqual({
+    expect(await (await holding(until(30))).compareKeysWithSnapshot(snapshot)).toEqual({
       onlyHere: 1,
       onlyThere: 0,
       changed: 0,
@@ -79,8 +79,12 @@ describe('readMemberData', () => {
       { main: 1_000_000_011, key: '/k/1', value: 'y' },
       { main: 1_000_000_012, key: '/new', value: 'y' },
     ]);
-    expect(await restored.compare(snapshot)).toEqual({ onlyHere: 2, onlyThere: 20, changed: 1 });
-    expect(await restored.compare(await deriveSnapshotAtRevision(snapshot, 12))).toEqual({
+    expect(await restored.compareKeysWithSnapshot(snapshot)).toEqual({
+      onlyHere: 2,
+      onlyThere: 20,
+      changed: 1,
+    });
+    expect(await restored.compareKeysWithSnapshot(await deriveSnapshotAtRevision(snapshot, 12))).toEqual({
       onlyHere: 1,
       onlyThere: 2,
       changed: 1,
@@ -88,7 +92,7 @@ describe('readMemberData', () => {
 
     // Without a bump, etcd reuses the same revisions.
     const again = await holding([...until(29), { main: 30, key: '/k/29', value: 'y' }]);
-    expect(await again.compare(snapshot)).toEqual({ onlyHere: 1, onlyThere: 0, changed: 1 });
+    expect(await again.compareKeysWithSnapshot(snapshot)).toEqual({ onlyHere: 1, onlyThere: 0, changed: 1 });
   });
 });
 

@@ -51,7 +51,10 @@ export interface MemberData {
    * Compares the member's keys with a snapshot, regardless of their last revisions. `onlyHere` counts keys
    * that only the member has. Returns undefined for an opaque snapshot.
    */
-  readonly compare: (snapshot: OpenedSnapshot, signal?: AbortSignal) => Promise<KeyDifferences | undefined>;
+  readonly compareKeysWithSnapshot: (
+    snapshot: OpenedSnapshot,
+    signal?: AbortSignal,
+  ) => Promise<KeyDifferences | undefined>;
 }
 
 export type RowFingerprint = readonly [revision: number, crc: number];
@@ -70,12 +73,13 @@ export async function readMemberData(
   dataDir: string,
   walDir: string | undefined,
 ): Promise<MemberData | string> {
-  const log = walDir ?? path.join(dataDir, 'member', 'wal');
-  const logs = await readdir(log).catch(() => []);
-  if (!logs.some((name) => name.endsWith('.wal'))) return `there is no etcd write-ahead log in ${log}`;
+  const walFolder = walDir ?? path.join(dataDir, 'member', 'wal');
+  const walFileNames = await readdir(walFolder).catch(() => []);
+  if (!walFileNames.some((name) => name.endsWith('.wal')))
+    return `there is no etcd write-ahead log in ${walFolder}`;
   const data = await readDatabase(dataDir, scanMemberDatabase);
   if (typeof data === 'string') return data;
-  return { ...data, members: await correctMembersFromRaft(data.members, dataDir, log) };
+  return { ...data, members: await correctMembersFromRaft(data.members, dataDir, walFolder) };
 }
 
 /**
@@ -116,8 +120,8 @@ function scanMemberDatabase(
   buckets: readonly BoltBucket[],
   { size, mtime }: { readonly size: number; readonly mtime: Date },
 ): MemberData {
-  const seed = randomBytes(16);
-  const keys = new LiveKeys(seed);
+  const hashSeed = randomBytes(16);
+  const keys = new LiveKeys(hashSeed);
   const keyBounds = { keyStart: 0, keyEnd: 0 };
   const alarms: StoredAlarm[] = [];
   const oldestRows: RowFingerprint[] = [];
@@ -135,9 +139,9 @@ function scanMemberDatabase(
         continue;
       const crc = crc32c(value, crc32c(key));
       if (oldestRows.length < FINGERPRINTED_ROWS) oldestRows.push([revision, crc]);
-      const version = deriveVersionTag(crc);
+      const versionTag = deriveVersionTag(crc);
       const userKey = value.subarray(keyBounds.keyStart, keyBounds.keyEnd);
-      keys.add(userKey, revision, readSubRevision(key, 0), key.length === TOMBSTONE_KEY_SIZE, version);
+      keys.add(userKey, revision, readSubRevision(key, 0), key.length === TOMBSTONE_KEY_SIZE, versionTag);
     }
   }
   return {
@@ -147,8 +151,8 @@ function scanMemberDatabase(
     state: { alarms, authEnabled },
     members: listKnownMembers(buckets),
     oldestRows,
-    compare: async (snapshot, signal) => {
-      const snapshotKeys = await collectSnapshotKeys(snapshot, seed, signal);
+    compareKeysWithSnapshot: async (snapshot, signal) => {
+      const snapshotKeys = await collectSnapshotKeys(snapshot, hashSeed, signal);
       return snapshotKeys && keys.compare(snapshotKeys);
     },
   };
@@ -184,20 +188,23 @@ function deriveVersionTag(crc: number): number {
 /** Collects a snapshot's keys from its tables and index sections, without reading values. */
 async function collectSnapshotKeys(
   { cluster, summary, map }: OpenedSnapshot,
-  seed: Uint8Array,
+  hashSeed: Uint8Array,
   signal: AbortSignal | undefined,
 ): Promise<LiveKeys | undefined> {
   if (summary.encoding !== 'rows') return undefined;
-  const store = abortableCluster(cluster, signal);
+  const clusterWithSignal = abortableCluster(cluster, signal);
   const chunksByDigest = new Map(map.rowChunks.map((chunk) => [chunk.digest, chunk]));
   const chunks = new RowChunks(
     map.rowChunks,
-    (digest) => readChunkIndexSection(store, chunksByDigest.get(digest)!, signal),
+    (digest) => readChunkIndexSection(clusterWithSignal, chunksByDigest.get(digest)!, signal),
     (section) => decodeRowsPayload(section, undefined),
   );
-  const keys = new LiveKeys(seed);
+  const keys = new LiveKeys(hashSeed);
   const yieldIfDue = createEventLoopYielder(signal);
-  for await (const block of iterateLiveRows(map.rowChunks, createTableLoader(store, map.tables))) {
+  for await (const block of iterateLiveRows(
+    map.rowChunks,
+    createTableLoader(clusterWithSignal, map.tables),
+  )) {
     await yieldIfDue();
     for (let i = 0; i < block.count; i++) {
       const chunk = block.chunk[i]!;

@@ -39,7 +39,7 @@ export async function measureStoreSizes(
   const onlyCluster =
     options.cluster === undefined
       ? ring.clusterOnly?.id
-      : ring.clusterIdOf(await resolveClusterName(store, ring, options.cluster));
+      : ring.getClusterId(await resolveClusterName(store, ring, options.cluster));
   const namedClusters = (await listClusters(store, ring)).filter(
     ({ cluster }) => onlyCluster === undefined || cluster.id === onlyCluster,
   );

@@ -7,38 +7,46 @@ export interface KeyChoice {
   readonly isPrefix: boolean;
 }
 
-/** A key in the backup (`then`) and in the live cluster (`now`). At least one of the two is defined. */
+/** A key in the backup (`backupEntry`) and in the live cluster (`liveEntry`). At least one of the two is defined. */
 export interface KeyPair {
   readonly latin1: string;
-  readonly then: KeyEntry | undefined;
-  readonly now: KeyEntry | undefined;
+  readonly backupEntry: KeyEntry | undefined;
+  readonly liveEntry: KeyEntry | undefined;
 }
 
 /** Finds the selected keys in both views, in byte order. It reads no values. */
 export async function findSelectedKeysInBothViews(
   snapshotView: KeyView,
-  now: KeyView,
-  choices: readonly KeyChoice[],
+  liveView: KeyView,
+  keySelectors: readonly KeyChoice[],
   signal?: AbortSignal,
 ): Promise<KeyPair[]> {
   const pairs = new Map<string, KeyPair>();
-  for (const choice of choices) {
-    for await (const entry of iterateSelectedEntries(now, choice, signal)) {
-      pairs.set(entry.latin1, { latin1: entry.latin1, then: undefined, now: entry });
+  for (const keySelector of keySelectors) {
+    for await (const entry of iterateSelectedEntries(liveView, keySelector, signal)) {
+      pairs.set(entry.latin1, { latin1: entry.latin1, backupEntry: undefined, liveEntry: entry });
     }
-    for await (const entry of iterateSelectedEntries(snapshotView, choice, signal)) {
-      pairs.set(entry.latin1, { latin1: entry.latin1, then: entry, now: pairs.get(entry.latin1)?.now });
+    for await (const entry of iterateSelectedEntries(snapshotView, keySelector, signal)) {
+      pairs.set(entry.latin1, {
+        latin1: entry.latin1,
+        backupEntry: entry,
+        liveEntry: pairs.get(entry.latin1)?.liveEntry,
+      });
     }
   }
   return [...pairs.values()].sort((a, b) => (a.latin1 < b.latin1 ? -1 : 1));
 }
 
-async function* iterateSelectedEntries(view: KeyView, choice: KeyChoice, signal: AbortSignal | undefined) {
-  const requestedKey = decodeLatin1(choice.key);
-  for await (const block of view.entries({ prefix: choice.key, signal })) {
-    for (const entry of block) {
+async function* iterateSelectedEntries(
+  view: KeyView,
+  keySelector: KeyChoice,
+  signal: AbortSignal | undefined,
+) {
+  const requestedKey = decodeLatin1(keySelector.key);
+  for await (const entryBatch of view.entries({ prefix: keySelector.key, signal })) {
+    for (const entry of entryBatch) {
       // An exact match sorts before all longer keys with the same prefix.
-      if (!choice.isPrefix && entry.latin1 !== requestedKey) return;
+      if (!keySelector.isPrefix && entry.latin1 !== requestedKey) return;
       yield entry;
     }
   }
@@ -76,38 +84,45 @@ export interface WriteBackChoices {
  */
 export async function planWriteBack(
   snapshotView: KeyView,
-  now: KeyView,
+  liveView: KeyView,
   pairs: readonly KeyPair[],
   { overwrite = false, deleteExtra = false, restoresLeased = () => false, signal }: WriteBackChoices = {},
 ): Promise<WriteBackPlan> {
   // Keys on both sides come first in both reads, so that their indexes match.
-  const commonPairs = pairs.filter((pair) => pair.then !== undefined && pair.now !== undefined);
-  const missingPairs = pairs.filter((pair) => pair.then !== undefined && pair.now === undefined);
+  const commonPairs = pairs.filter((pair) => pair.backupEntry !== undefined && pair.liveEntry !== undefined);
+  const missingPairs = pairs.filter((pair) => pair.backupEntry !== undefined && pair.liveEntry === undefined);
   const skippedLeased = new Set(
-    missingPairs.filter((pair) => pair.then!.lease !== 0n && !restoresLeased(pair.latin1)),
+    missingPairs.filter((pair) => pair.backupEntry!.lease !== 0n && !restoresLeased(pair.latin1)),
   );
-  const deletedPairs = missingPairs.filter((pair) => !skippedLeased.has(pair));
-  const digests = Buffer.alloc(commonPairs.length * DIGEST_BYTES);
-  const entriesNow = commonPairs.map((pair) => pair.now!);
-  await now.read(entriesNow, (at, value) => void hashValue(value).copy(digests, at * DIGEST_BYTES), signal);
+  const pairsToRecreate = missingPairs.filter((pair) => !skippedLeased.has(pair));
+  const liveValueDigests = Buffer.alloc(commonPairs.length * DIGEST_BYTES);
+  const liveEntries = commonPairs.map((pair) => pair.liveEntry!);
+  await liveView.readValues(
+    liveEntries,
+    (at, value) => void hashValue(value).copy(liveValueDigests, at * DIGEST_BYTES),
+    signal,
+  );
   const unchangedPairs = new Set<KeyPair>();
-  const compareWithStoredDigest = (at: number, value: Uint8Array): void => {
-    const start = at * DIGEST_BYTES;
-    if (at < commonPairs.length && hashValue(value).equals(digests.subarray(start, start + DIGEST_BYTES)))
+  const markPairIfUnchanged = (at: number, value: Uint8Array): void => {
+    const digestOffset = at * DIGEST_BYTES;
+    if (
+      at < commonPairs.length &&
+      hashValue(value).equals(liveValueDigests.subarray(digestOffset, digestOffset + DIGEST_BYTES))
+    )
       unchangedPairs.add(commonPairs[at]!);
   };
-  await snapshotView.read(
-    [...commonPairs, ...deletedPairs].map((pair) => pair.then!),
-    compareWithStoredDigest,
+  await snapshotView.readValues(
+    [...commonPairs, ...pairsToRecreate].map((pair) => pair.backupEntry!),
+    markPairIfUnchanged,
     signal,
   );
 
   const shouldWrite = (pair: KeyPair): boolean =>
-    pair.now === undefined || (pair.then === undefined ? deleteExtra : overwrite);
-  const pairsToWrite = pairs.filter((pair) => !unchangedPairs.has(pair) && !skippedLeased.has(pair));
+    pair.liveEntry === undefined || (pair.backupEntry === undefined ? deleteExtra : overwrite);
+  const differingPairs = pairs.filter((pair) => !unchangedPairs.has(pair) && !skippedLeased.has(pair));
   return {
-    writes: pairsToWrite.filter(shouldWrite),
-    left: pairsToWrite.filter((pair) => !shouldWrite(pair)),
+    writes: differingPairs.filter(shouldWrite),
+    left: differingPairs.filter((pair) => !shouldWrite(pair)),
     skippedLeased: [...skippedLeased],
     same: unchangedPairs.size,
     changed: [],
@@ -117,24 +132,29 @@ export async function planWriteBack(
 /**
  * Adjusts the plan of a resumed write-back to skip the keys that other clients have written since it began.
  *
- * @param lookedAt the revision at which the interrupted write-back read the live cluster
+ * @param plannedAtRevision the revision at which the interrupted write-back read the live cluster
  * @param earlierView the cluster at that revision, or at the oldest later revision that is still available
  */
 export async function skipChangedKeys(
   plan: WriteBackPlan,
-  lookedAt: number,
+  plannedAtRevision: number,
   earlierView: KeyView,
-  choices: readonly KeyChoice[],
+  keySelectors: readonly KeyChoice[],
   signal?: AbortSignal,
 ): Promise<WriteBackPlan> {
   const writesByKey = new Map(plan.writes.map((pair) => [pair.latin1, pair]));
-  const changedKeys = new Set(plan.writes.filter(({ now }) => now !== undefined));
-  for (const choice of choices) {
-    for await (const { latin1: key, modRevision } of iterateSelectedEntries(earlierView, choice, signal)) {
+  const changedKeys = new Set(plan.writes.filter(({ liveEntry }) => liveEntry !== undefined));
+  for (const keySelector of keySelectors) {
+    for await (const { latin1: key, modRevision } of iterateSelectedEntries(
+      earlierView,
+      keySelector,
+      signal,
+    )) {
       const pair = writesByKey.get(key);
       if (pair === undefined) continue;
-      if (pair.now === undefined) changedKeys.add(pair);
-      else if (pair.now.modRevision === modRevision && modRevision <= lookedAt) changedKeys.delete(pair);
+      if (pair.liveEntry === undefined) changedKeys.add(pair);
+      else if (pair.liveEntry.modRevision === modRevision && modRevision <= plannedAtRevision)
+        changedKeys.delete(pair);
     }
   }
   return {
@@ -148,8 +168,13 @@ export async function skipChangedKeys(
  * Whether overwriting this key leaves it attached to a lease that it did not have in the backup. etcd then deletes the
  * restored value when that lease expires.
  */
-export function keepsLeaseAttachedSinceBackup({ then, now }: KeyPair): boolean {
-  return then !== undefined && now !== undefined && now.lease !== 0n && now.lease !== then.lease;
+export function keepsLeaseAttachedSinceBackup({ backupEntry, liveEntry }: KeyPair): boolean {
+  return (
+    backupEntry !== undefined &&
+    liveEntry !== undefined &&
+    liveEntry.lease !== 0n &&
+    liveEntry.lease !== backupEntry.lease
+  );
 }
 
 const DIGEST_BYTES = 32;

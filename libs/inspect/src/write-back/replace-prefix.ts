@@ -36,31 +36,37 @@ export async function replacePrefix(
   prefix: Uint8Array,
   { dryRun = false, signal }: ReplaceOptions = {},
 ): Promise<Replaced> {
-  const source =
+  const snapshotView =
     file === undefined
       ? NO_KEYS
       : await viewFile(file, { signal, needsChecksum: true, warn: refuseCorruptFile });
   try {
-    const differences = await findDifferences(source, connection, prefix, signal);
+    const differences = await findDifferences(snapshotView, connection, prefix, signal);
     if (dryRun) return { written: differences, differing: [] };
-    const leases = withShortTtlsForMissingLeases(
+    const leaseTtls = withShortTtlsForMissingLeases(
       file === undefined ? new Map() : await readLeaseTtls(file),
       differences,
     );
     const client = await connectEtcd(connection);
     try {
-      await writeBack(client, source, differences, { leases, onOutcome: () => undefined, signal });
+      await writeBack(client, snapshotView, differences, {
+        leases: leaseTtls,
+        onOutcome: () => undefined,
+        signal,
+      });
     } finally {
       client.close();
     }
-    const remainingDifferences = await findDifferences(source, connection, prefix, signal);
+    const remainingDifferences = await findDifferences(snapshotView, connection, prefix, signal);
     // A key whose lease has expired in the meantime is rightly missing.
     return {
       written: differences,
-      differing: remainingDifferences.filter(({ then, now }) => now !== undefined || then?.lease === 0n),
+      differing: remainingDifferences.filter(
+        ({ backupEntry, liveEntry }) => liveEntry !== undefined || backupEntry?.lease === 0n,
+      ),
     };
   } finally {
-    await source.close();
+    await snapshotView.close();
   }
 }
 
@@ -72,8 +78,8 @@ export interface PrefixChanges {
 }
 
 export function countChanges(differences: readonly KeyPair[]): PrefixChanges {
-  const createdCount = differences.filter(({ now }) => now === undefined).length;
-  const deletedCount = differences.filter(({ then }) => then === undefined).length;
+  const createdCount = differences.filter(({ liveEntry }) => liveEntry === undefined).length;
+  const deletedCount = differences.filter(({ backupEntry }) => backupEntry === undefined).length;
   return {
     created: createdCount,
     overwritten: differences.length - createdCount - deletedCount,
@@ -88,16 +94,16 @@ export async function countPrefixChanges(
   prefix: Uint8Array,
   signal?: AbortSignal,
 ): Promise<PrefixChanges> {
-  const source = await viewSnapshot(snapshot, { signal });
+  const snapshotView = await viewSnapshot(snapshot, { signal });
   try {
-    return countChanges(await findDifferences(source, connection, prefix, signal));
+    return countChanges(await findDifferences(snapshotView, connection, prefix, signal));
   } finally {
-    await source.close();
+    await snapshotView.close();
   }
 }
 
 async function findDifferences(
-  source: KeyView,
+  snapshotView: KeyView,
   connection: EtcdConnection,
   prefix: Uint8Array,
   signal: AbortSignal | undefined,
@@ -105,13 +111,13 @@ async function findDifferences(
   const liveView = await viewCluster(connection, { signal });
   try {
     const pairs = await findSelectedKeysInBothViews(
-      source,
+      snapshotView,
       liveView,
       [{ key: prefix, isPrefix: true }],
       signal,
     );
-    const choices = { overwrite: true, deleteExtra: true, restoresLeased: () => true, signal };
-    return (await planWriteBack(source, liveView, pairs, choices)).writes;
+    const planOptions = { overwrite: true, deleteExtra: true, restoresLeased: () => true, signal };
+    return (await planWriteBack(snapshotView, liveView, pairs, planOptions)).writes;
   } finally {
     await liveView.close();
   }
@@ -138,7 +144,7 @@ const NO_KEYS: KeyView = {
   compactRevision: 0,
   kubernetes: [],
   entries: () => ReadableStream.from([]),
-  read: () => Promise.resolve(),
-  versions: () => Promise.resolve([]),
+  readValues: () => Promise.resolve(),
+  listKeyVersions: () => Promise.resolve([]),
   close: () => Promise.resolve(),
 };

@@ -29,7 +29,7 @@ for (const version of testedEtcdVersions()) {
 
     beforeAll(async () => {
       cluster = await EtcdCluster.start({ version });
-      etcd = await cluster.client();
+      etcd = await cluster.createClient();
       client = await connectEtcd({ endpoints: cluster.endpoints });
     });
     afterAll(async () => {
@@ -110,7 +110,7 @@ for (const version of testedEtcdVersions()) {
       await putAll('now');
       await etcd.delete('race/7');
       const planned = await plan(then, 'race/', { overwrite: true });
-      const seen = new Map(planned.writes.map(({ latin1, now }) => [latin1, now?.modRevision]));
+      const seen = new Map(planned.writes.map(({ latin1, liveEntry }) => [latin1, liveEntry?.modRevision]));
 
       await etcd.put('race/7', 'theirs');
       await etcd.delete('race/8');
@@ -127,9 +127,9 @@ for (const version of testedEtcdVersions()) {
       const looked = await view();
       const wrong: string[] = [];
       for (const key of keys) {
-        const versions = await looked.versions(Buffer.from(key));
+        const versions = await looked.listKeyVersions(Buffer.from(key));
         const ours: number[] = [];
-        await looked.read(versions, (at, value) => {
+        await looked.readValues(versions, (at, value) => {
           if (Buffer.from(value).toString() === 'then') ours.push(at);
         });
         // Version 0 is the original write, not a write-back.
@@ -178,7 +178,7 @@ for (const version of testedEtcdVersions()) {
 
     it('reports a key that is too large for the members, and writes the others', async () => {
       const large = await EtcdCluster.start({ version, flags: ['--max-request-bytes=4000000'] });
-      const source = await large.client();
+      const source = await large.createClient();
       for (const [i, bytes] of [900_000, 2_000_000, 900_000].entries())
         await source.put(`large/${i}`, Buffer.alloc(bytes));
       const then = await viewCluster({ endpoints: large.endpoints });
@@ -204,8 +204,8 @@ for (const version of testedEtcdVersions()) {
         { key: Buffer.from('service/'), isPrefix: true },
       ]);
       // A live etcd 3.7 reports the leases only with the values. A snapshot always has them.
-      await then.read(
-        pairs.map((pair) => pair.then!),
+      await then.readValues(
+        pairs.map((pair) => pair.backupEntry!),
         () => undefined,
       );
       const planned = await planWriteBack(then, await view(), pairs, {
@@ -253,7 +253,8 @@ for (const version of testedEtcdVersions()) {
       await etcd.delete('lease/', 'lease0');
       const planned = await plan(then, 'lease/', RESTORE_LEASED);
       // Set the leases as a snapshot would report them. A live etcd 3.7 omits them.
-      for (const [at, lease] of [alive, gone].entries()) Object.assign(planned.writes[at]!.then!, { lease });
+      for (const [at, lease] of [alive, gone].entries())
+        Object.assign(planned.writes[at]!.backupEntry!, { lease });
       await write(then, planned, { leases: new Map([[gone, 77]]) });
       expect(await leasesNow()).toEqual([alive, gone]);
       expect(await client.leaseTimeToLive(alive)).toBeGreaterThan(1000);
@@ -264,7 +265,7 @@ for (const version of testedEtcdVersions()) {
       await etcd.delete('lease/alive');
       while ((await client.leaseTimeToLive(ending)) !== undefined) await sleep(50);
       const again = await plan(then, 'lease/', RESTORE_LEASED);
-      for (const { then: before } of again.writes) Object.assign(before!, { lease: ending });
+      for (const { backupEntry: before } of again.writes) Object.assign(before!, { lease: ending });
       await write(then, again, { leases: new Map([[ending, 55]]) });
       expect(await leasesNow()).toEqual([ending, gone]);
 
@@ -276,7 +277,7 @@ for (const version of testedEtcdVersions()) {
         throw new EtcdError('etcd.unreachable', 'The answer got lost.');
       });
       const lost = await plan(then, 'lease/', RESTORE_LEASED);
-      for (const { then: before } of lost.writes) Object.assign(before!, { lease: gone });
+      for (const { backupEntry: before } of lost.writes) Object.assign(before!, { lease: gone });
       await write(then, lost, { leases: new Map([[gone, 77]]) });
       granting.mockRestore();
       expect(await leasesNow()).toEqual([ending, gone]);
@@ -293,8 +294,8 @@ for (const version of testedEtcdVersions()) {
 await describeWith(requireEtcd(), 'write-back to a cluster with several members', () => {
   it('writes every key exactly once although the connected member dies', async () => {
     const cluster = await EtcdCluster.start({ members: 3, fsync: false });
-    const leader = (await cluster.leader())!;
-    const etcd = await cluster.client(leader);
+    const leader = (await cluster.waitForLeaderIndex())!;
+    const etcd = await cluster.createClient(leader);
     // Writes go to the first endpoint. Make it a follower, because an election would take seconds.
     const first = (leader + 1) % 3;
     const endpoints = [first, leader, leader + 2].map((at) => cluster.endpoints[at % 3]!);

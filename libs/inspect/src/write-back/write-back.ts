@@ -49,62 +49,62 @@ export async function writeBack(
   pairs: readonly KeyPair[],
   options: WriteBackOptions,
 ): Promise<void> {
-  for (const portion of splitIntoBatches(pairs, PORTION_BYTES, Infinity, estimateRequestBytes)) {
+  for (const readBatch of splitIntoBatches(pairs, PORTION_BYTES, Infinity, estimateRequestBytes)) {
     const values = new Map<string, Uint8Array>();
-    const backedUpEntries = portion.flatMap((pair) => pair.then ?? []);
+    const backedUpEntries = readBatch.flatMap((pair) => pair.backupEntry ?? []);
     // Copy each value, so that a small value does not keep its whole chunk in memory.
     const rememberValue = (at: number, value: Uint8Array): void =>
       void values.set(backedUpEntries[at]!.latin1, Buffer.from(value));
-    await snapshotView.read(backedUpEntries, rememberValue, options.signal);
-    const writes = portion.map((pair): Write => ({ pair, value: values.get(pair.latin1) }));
-    for (const group of splitIntoBatches(writes, MAX_TXN_BYTES, MAX_TXN_KEYS, ({ pair }) =>
+    await snapshotView.readValues(backedUpEntries, rememberValue, options.signal);
+    const writes = readBatch.map((pair): Write => ({ pair, value: values.get(pair.latin1) }));
+    for (const transactionWrites of splitIntoBatches(writes, MAX_TXN_BYTES, MAX_TXN_KEYS, ({ pair }) =>
       estimateRequestBytes(pair),
     )) {
       options.signal?.throwIfAborted();
-      await writeKeysInTransaction(client, group, options);
+      await writeKeysInTransaction(client, transactionWrites, options);
     }
   }
 }
 
 function* splitIntoBatches<T>(
   items: readonly T[],
-  mostBytes: number,
+  maxBytes: number,
   maxItems: number,
   bytesOf: (item: T) => number,
 ): Generator<readonly T[]> {
-  let portion: T[] = [];
+  let batch: T[] = [];
   let bytes = 0;
   for (const item of items) {
     const itemBytes = bytesOf(item);
-    if (portion.length > 0 && (bytes + itemBytes > mostBytes || portion.length >= maxItems)) {
-      yield portion;
-      portion = [];
+    if (batch.length > 0 && (bytes + itemBytes > maxBytes || batch.length >= maxItems)) {
+      yield batch;
+      batch = [];
       bytes = 0;
     }
-    portion.push(item);
+    batch.push(item);
     bytes += itemBytes;
   }
-  if (portion.length > 0) yield portion;
+  if (batch.length > 0) yield batch;
 }
 
 /**
  * The key appears three times: in the condition, in the write, and in the read that runs if the condition
  * fails.
  */
-function estimateRequestBytes({ latin1: key, then }: KeyPair): number {
-  return 3 * key.length + (then?.valueSize ?? 0) + 64;
+function estimateRequestBytes({ latin1: key, backupEntry }: KeyPair): number {
+  return 3 * key.length + (backupEntry?.valueSize ?? 0) + 64;
 }
 
 async function writeKeysInTransaction(
   client: EtcdClient,
-  group: readonly Write[],
+  transactionWrites: readonly Write[],
   options: WriteBackOptions,
 ): Promise<void> {
   const { onOutcome, leases } = options;
-  let remainingPairs = group;
-  while (remainingPairs.length > 0) {
-    const pairs = remainingPairs.map(({ pair }) => pair);
-    const keyWrites: KeyWrite[] = remainingPairs.map(({ pair, value }) => ({
+  let remainingWrites = transactionWrites;
+  while (remainingWrites.length > 0) {
+    const pairs = remainingWrites.map(({ pair }) => pair);
+    const keyWrites: KeyWrite[] = remainingWrites.map(({ pair, value }) => ({
       key: toKeyBytes(pair),
       value,
       lease: chooseLease(pair, leases),
@@ -119,12 +119,12 @@ async function writeKeysInTransaction(
       );
     let currentKeys: readonly (StoredKey | undefined)[];
     try {
-      const answer = await client.writeIf(conditions, keyWrites);
-      if (answer.isWritten) {
+      const transactionResult = await client.writeIf(conditions, keyWrites);
+      if (transactionResult.isWritten) {
         onOutcome(pairs, 'written');
         return;
       }
-      ({ found: currentKeys } = answer);
+      ({ found: currentKeys } = transactionResult);
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       if (error.code !== 'etcd.request-too-large') {
@@ -136,18 +136,18 @@ async function writeKeysInTransaction(
         if (error.retryable) onOutcome(pairs, 'not known');
         throw error;
       }
-      if (remainingPairs.length === 1) {
+      if (remainingWrites.length === 1) {
         onOutcome(pairs, 'too large');
         return;
       }
-      const halfCount = remainingPairs.length >> 1;
-      await writeKeysInTransaction(client, remainingPairs.slice(0, halfCount), options);
-      remainingPairs = remainingPairs.slice(halfCount);
+      const halfCount = remainingWrites.length >> 1;
+      await writeKeysInTransaction(client, remainingWrites.slice(0, halfCount), options);
+      remainingWrites = remainingWrites.slice(halfCount);
       continue;
     }
     const isModRevisionUnchanged = (_: unknown, at: number): boolean =>
       (currentKeys[at]?.modRevision ?? 0n) === conditions[at]!.modRevision;
-    if (remainingPairs.every(isModRevisionUnchanged)) {
+    if (remainingWrites.every(isModRevisionUnchanged)) {
       throw new EtcdError(
         'etcd.bad-response',
         'etcd rejected a transaction although all its conditions hold.',
@@ -156,11 +156,11 @@ async function writeKeysInTransaction(
         },
       );
     }
-    for (const [index, write] of remainingPairs.entries()) {
+    for (const [index, write] of remainingWrites.entries()) {
       if (isModRevisionUnchanged(write, index)) continue;
       onOutcome([write.pair], (await hasTargetValue(client, write)) ? 'written' : 'changed');
     }
-    remainingPairs = remainingPairs.filter(isModRevisionUnchanged);
+    remainingWrites = remainingWrites.filter(isModRevisionUnchanged);
   }
 }
 
@@ -178,14 +178,17 @@ function toKeyBytes({ latin1: key }: KeyPair): Buffer {
   return Buffer.from(key, 'latin1');
 }
 
-function getExpectedModRevision({ now }: KeyPair): bigint {
-  return BigInt(now?.modRevision ?? 0);
+function getExpectedModRevision({ liveEntry }: KeyPair): bigint {
+  return BigInt(liveEntry?.modRevision ?? 0);
 }
 
 /** An existing key keeps its current lease, if it has one, because a client may be renewing it. */
-function chooseLease({ then, now }: KeyPair, leases: WriteBackOptions['leases']): KeyWrite['lease'] {
-  if (now !== undefined) return 'as now';
-  return leases === undefined ? undefined : then?.lease;
+function chooseLease(
+  { backupEntry, liveEntry }: KeyPair,
+  leases: WriteBackOptions['leases'],
+): KeyWrite['lease'] {
+  if (liveEntry !== undefined) return 'as now';
+  return leases === undefined ? undefined : backupEntry?.lease;
 }
 
 /** Returns the leases that the write attaches, excluding those that existing keys keep. */
@@ -237,8 +240,8 @@ async function ensureLease(client: EtcdClient, id: bigint, ttlSeconds: number): 
  * Returns the TTL in seconds for granting a lease again. It is unknown if the lease expired before the
  * snapshot.
  */
-export function getLeaseTtl(lease: bigint, leases: ReadonlyMap<bigint, number>): number {
-  const ttl = leases.get(lease) ?? 0;
+export function getLeaseTtl(lease: bigint, leaseTtls: ReadonlyMap<bigint, number>): number {
+  const ttl = leaseTtls.get(lease) ?? 0;
   return ttl > 0 ? ttl : LEASE_SECONDS;
 }
 
@@ -251,8 +254,10 @@ const EXPIRED_LEASE_TTL_SECONDS = 60;
  */
 export function withShortTtlsForMissingLeases(
   storedTtls: ReadonlyMap<bigint, number>,
-  objects: readonly KeyPair[],
+  kubernetesPairs: readonly KeyPair[],
 ): ReadonlyMap<bigint, number> {
-  const ids = objects.flatMap(({ then }) => (then === undefined || then.lease === 0n ? [] : [then.lease]));
-  return new Map([...ids.map((id) => [id, EXPIRED_LEASE_TTL_SECONDS] as const), ...storedTtls]);
+  const leaseIds = kubernetesPairs.flatMap(({ backupEntry }) =>
+    backupEntry === undefined || backupEntry.lease === 0n ? [] : [backupEntry.lease],
+  );
+  return new Map([...leaseIds.map((id) => [id, EXPIRED_LEASE_TTL_SECONDS] as const), ...storedTtls]);
 }

@@ -39,9 +39,9 @@ const envelopeSchema = z.object({
  * can read events from newer services.
  */
 export const cloudEventSchema = envelopeSchema.transform((envelope, context): CloudEvent => {
-  const data = eventSchemas[envelope.type].safeParse(envelope.data);
-  if (data.success) return { ...envelope, data: data.data };
-  for (const issue of data.error.issues) {
+  const dataParseResult = eventSchemas[envelope.type].safeParse(envelope.data);
+  if (dataParseResult.success) return { ...envelope, data: dataParseResult.data };
+  for (const issue of dataParseResult.error.issues) {
     context.addIssue({ code: 'custom', message: issue.message, path: ['data', ...issue.path] });
   }
   return z.NEVER;

@@ -10,7 +10,7 @@ import {
   type EventFilter,
   type EventGap,
   matchesFilter,
-  readEntry,
+  tryParseEntry,
   STREAM_START,
   type UnreadableEntry,
 } from './stream.ts';
@@ -168,7 +168,7 @@ async function processEntry({ id, fields, deliveries }: Delivered, options: Opti
   }
   const entry = toStreamEntry(id, fields);
   if (!matchesFilter(entry, options)) return true;
-  const parsedEntry = readEntry(entry);
+  const parsedEntry = tryParseEntry(entry);
   if ('unreadable' in parsedEntry) {
     options.onUnreadable?.(parsedEntry.unreadable);
     return true;

@@ -70,16 +70,15 @@ export class ConsumerGroup {
   async findGap(): Promise<EventGap | undefined> {
     // Read the state of the stream and of the group in one transaction. Otherwise an entry that another consumer takes
     // in between would look lost.
-    const transaction = this.#client.multi().xinfo('STREAM', this.#stream).xinfo('GROUPS', this.#stream);
-    const [info, groups] = (await this.#awaitReplyUnlessAborted(unwrapReplies(transaction.exec()))) as [
-      unknown[],
-      string[][],
-    ];
+    const infoTransaction = this.#client.multi().xinfo('STREAM', this.#stream).xinfo('GROUPS', this.#stream);
+    const [streamInfo, groups] = (await this.#awaitReplyUnlessAborted(
+      unwrapReplies(infoTransaction.exec()),
+    )) as [unknown[], string[][]];
     const readInfoField = (group: readonly string[], name: string) => group[group.indexOf(name) + 1]!;
     const ownGroup = groups.find((group) => readInfoField(group, 'name') === this.#group);
     return ownGroup === undefined
       ? undefined
-      : findGapAfter(readInfoField(ownGroup, 'last-delivered-id'), parseStreamInfo(info));
+      : findGapAfter(readInfoField(ownGroup, 'last-delivered-id'), parseStreamInfo(streamInfo));
   }
 
   /** Waits up to `blockMs` for an entry that has not been delivered to any consumer. */

@@ -12,9 +12,9 @@ import {
   findGapAfter,
   isStreamId,
   matchesFilter,
-  resumePosition,
+  chooseResumePosition,
   type RawEntry,
-  readEntry,
+  tryParseEntry,
   STREAM_START,
   type StreamEntry,
   parseStreamInfo,
@@ -52,7 +52,7 @@ export async function* readEvents(
   for await (const entries of readBatches(redis, { from, signal, onGap })) {
     for (const entry of entries) {
       if (!matchesFilter(entry, options)) continue;
-      const parsedEntry = readEntry(entry);
+      const parsedEntry = tryParseEntry(entry);
       if ('unreadable' in parsedEntry) onUnreadable?.(parsedEntry.unreadable);
       else yield { id: entry.id, event: parsedEntry.event };
       if (signal.aborted) return;
@@ -140,7 +140,7 @@ async function readNextBatch(
   if (readReply![0] !== null) throw readReply![0];
   const info = parseInfoReply(infoReply![0], infoReply![1]);
   const gap = findGapAfter(after, info);
-  const position = resumePosition(after, info);
+  const position = chooseResumePosition(after, info);
   // Report the gap first. The next call reads from the corrected position.
   if (gap !== undefined && position !== after) return { entries: [], after: position, gap };
 

@@ -1,4 +1,4 @@
-import { compareStreamIds, findGapAfter, isStreamId, resumePosition } from './stream.ts';
+import { compareStreamIds, findGapAfter, isStreamId, chooseResumePosition } from './stream.ts';
 
 describe('stream ids', () => {
   it('sort numerically, not alphabetically', () => {
@@ -23,22 +23,22 @@ describe('a reader whose last entry was 10-0', () => {
     expect(findGapAfter('10-0', info(undefined, '10-0'))).toBeUndefined();
     expect(findGapAfter('0-0', info('5-0', '20-0'))).toBeUndefined();
     expect(findGapAfter('0', undefined)).toBeUndefined();
-    expect(resumePosition('10-0', info('5-0', '20-0'))).toBe('10-0');
+    expect(chooseResumePosition('10-0', info('5-0', '20-0'))).toBe('10-0');
   });
 
   it('has a gap if that entry was trimmed', () => {
     expect(findGapAfter('10-0', info('10-1', '20-0'))).toEqual({ after: '10-0', next: '10-1' });
     expect(findGapAfter('10-0', info(undefined, '20-0'))).toEqual({ after: '10-0', next: undefined });
-    expect(resumePosition('10-0', info('10-1', '20-0'))).toBe('10-0');
+    expect(chooseResumePosition('10-0', info('10-1', '20-0'))).toBe('10-0');
   });
 
   it('continues from the start if the stream no longer exists', () => {
     expect(findGapAfter('10-0', undefined)).toEqual({ after: '10-0', next: undefined });
-    expect(resumePosition('10-0', undefined)).toBe('0-0');
+    expect(chooseResumePosition('10-0', undefined)).toBe('0-0');
   });
 
   it('continues after the last remaining entry if the newest entries were lost', () => {
     expect(findGapAfter('10-0', info('3-0', '9-0'))).toEqual({ after: '10-0', next: '3-0' });
-    expect(resumePosition('10-0', info('3-0', '9-0'))).toBe('9-0');
+    expect(chooseResumePosition('10-0', info('3-0', '9-0'))).toBe('9-0');
   });
 });

@@ -63,7 +63,7 @@ function parseEntryEvent({ json, type }: StreamEntry): CloudEvent {
 }
 
 /** Parses an entry into an event, or describes why it is unreadable. */
-export function readEntry(
+export function tryParseEntry(
   entry: StreamEntry,
 ): { readonly event: CloudEvent } | { readonly unreadable: UnreadableEntry } {
   try {
@@ -84,16 +84,16 @@ export function isStreamId(text: string): boolean {
 
 /** Compares two stream ids in stream order, for use with `sort`. */
 export function compareStreamIds(a: string, b: string): number {
-  const [aMs, aCount] = splitStreamId(a);
-  const [bMs, bCount] = splitStreamId(b);
+  const [aMs, aSequence] = splitStreamId(a);
+  const [bMs, bSequence] = splitStreamId(b);
   if (aMs !== bMs) return aMs < bMs ? -1 : 1;
-  if (aCount !== bCount) return aCount < bCount ? -1 : 1;
+  if (aSequence !== bSequence) return aSequence < bSequence ? -1 : 1;
   return 0;
 }
 
 function splitStreamId(id: string): [bigint, bigint] {
-  const [milliseconds = '0', count = '0'] = id.split('-');
-  return [BigInt(milliseconds), BigInt(count)];
+  const [milliseconds = '0', sequence = '0'] = id.split('-');
+  return [BigInt(milliseconds), BigInt(sequence)];
 }
 
 /** A range of events that a reader may have missed because the stream no longer contains them. */
@@ -139,7 +139,7 @@ export function findGapAfter(after: string, info: StreamInfo | undefined): Event
  * skipped. The reader is still notified of a gap. Reading from the start instead would replay up to 100,000
  * old events to every reader after each power failure.
  */
-export function resumePosition(after: string, info: StreamInfo | undefined): string {
+export function chooseResumePosition(after: string, info: StreamInfo | undefined): string {
   if (info === undefined) return STREAM_START;
   return compareStreamIds(info.lastGenerated, after) < 0 ? info.lastGenerated : after;
 }

@@ -1,4 +1,4 @@
-import { printable } from '@etcd-kloset/errors';
+import { escapeForTerminal } from '@etcd-kloset/errors';
 import { type EventData, type EventType } from './event-types.ts';
 
 const formatCluster = (data: { cluster: string }): string => `cluster "${data.cluster}"`;
@@ -96,5 +96,5 @@ const SUMMARIES: { readonly [Type in EventType]: (data: EventData<Type>) => stri
 
 /** One sentence of plain text on one line. Control characters in names are escaped; markup is left to the output format. */
 export function summarizeEvent<Type extends EventType>(type: Type, data: EventData<Type>): string {
-  return printable(SUMMARIES[type](data)).replaceAll('\n', '\\n');
+  return escapeForTerminal(SUMMARIES[type](data)).replaceAll('\n', '\\n');
 }

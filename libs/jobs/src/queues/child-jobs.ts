@@ -44,15 +44,15 @@ export async function addChild<Name extends QueueName>(
  * that child's failure.
  */
 export async function waitForChildren(redis: RedisHandle, job: Job, token: string): Promise<void> {
-  let isMoved: boolean;
+  let hasUnfinishedChildren: boolean;
   try {
-    isMoved = await job.moveToWaitingChildren(token);
+    hasUnfinishedChildren = await job.moveToWaitingChildren(token);
   } catch (error) {
     // A child has failed, but BullMQ's error does not say which one.
     if (!(error instanceof UnrecoverableError)) throw error;
     throw failureToError((await readChildFailure(redis, job)) ?? parseFailedReason(error.message));
   }
-  if (isMoved) throw new WaitingChildrenError();
+  if (hasUnfinishedChildren) throw new WaitingChildrenError();
 }
 
 /** The job fields needed to find out why it failed. */

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { KlosetError } from '@etcd-kloset/errors';
-import { describeWith, freePorts, RedisServer, requireRedis } from '@etcd-kloset/testing';
+import { describeWith, reserveFreePorts, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
 import { Queue } from 'bullmq';
 import { connectRedis } from '../redis/connect-redis.ts';
@@ -346,7 +346,7 @@ await describeWith(requireRedis(), 'a queue worker', (program) => {
 
 await describeWith(requireRedis(), 'a queue with a failFast handle', (program) => {
   it('rejects jobs while Redis is unavailable and accepts them once it is back', async () => {
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const redis = connectRedis({ url: `redis://127.0.0.1:${port}`, failFast: true });
     const queue = openQueue(redis, 'chunks');
     const add = (jobId: string): Promise<unknown> =>

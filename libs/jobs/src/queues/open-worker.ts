@@ -204,10 +204,10 @@ const runningJobs = new WeakMap<Worker, Map<string, AbortController>>();
 const workersRefusingJobs = new WeakSet<Worker>();
 
 function trackJob(worker: Worker, jobId: string, signal: AbortSignal): RunningJob {
-  const jobs = runningJobs.get(worker) ?? new Map<string, AbortController>();
-  runningJobs.set(worker, jobs);
+  const abortControllersByJobId = runningJobs.get(worker) ?? new Map<string, AbortController>();
+  runningJobs.set(worker, abortControllersByJobId);
   const controller = new AbortController();
-  jobs.set(jobId, controller);
+  abortControllersByJobId.set(jobId, controller);
   // A job that was being fetched when the shutdown began is returned to the queue immediately.
   if (workersRefusingJobs.has(worker)) controller.abort(interruptedError());
   return {
@@ -218,7 +218,7 @@ function trackJob(worker: Worker, jobId: string, signal: AbortSignal): RunningJo
     },
     done: () => {
       // After a lost lock, the same job may be running twice in this process.
-      if (jobs.get(jobId) === controller) jobs.delete(jobId);
+      if (abortControllersByJobId.get(jobId) === controller) abortControllersByJobId.delete(jobId);
     },
   };
 }

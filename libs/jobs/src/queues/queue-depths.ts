@@ -35,8 +35,8 @@ export async function queueDepths(redis: RedisHandle, queues: readonly QueueName
       .zcard(buildQueueKey('completed'))
       .lindex(buildQueueKey('wait'), -1);
   }
-  const answers = await unwrapReplies(countPipeline.exec());
-  const repliesByQueue = queues.map((_, at) => answers.slice(at * 7, at * 7 + 7));
+  const countReplies = await unwrapReplies(countPipeline.exec());
+  const repliesByQueue = queues.map((_, at) => countReplies.slice(at * 7, at * 7 + 7));
   const timestampPipeline = redis.client.pipeline();
   queues.forEach((queue, at) => {
     timestampPipeline.hmget(
@@ -73,15 +73,15 @@ export async function queuesWithWork<Name extends QueueName>(
 ): Promise<Name[]> {
   // BullMQ scores a delayed job with its due time in milliseconds multiplied by 4096.
   const maxDueScore = (Date.now() + 1) * 4096;
-  const batch = redis.client.pipeline();
+  const pipeline = redis.client.pipeline();
   for (const queue of queues) {
     const buildQueueKey = (part: string): string => `${redis.prefix}:${queue}:${part}`;
-    batch
+    pipeline
       .llen(buildQueueKey('wait'))
       .llen(buildQueueKey('active'))
       .zcount(buildQueueKey('delayed'), '-inf', maxDueScore);
   }
-  const counts = (await unwrapReplies(batch.exec())) as number[];
+  const counts = (await unwrapReplies(pipeline.exec())) as number[];
   return queues.filter((_, at) => counts.slice(at * 3, at * 3 + 3).some((count) => count > 0));
 }
 
@@ -105,11 +105,14 @@ export async function findUnservedQueues(
     if (oldestWaitMs <= waitMs && overdueCount === 0 && active === 0) continue;
     const listActiveJobIds = (): Promise<string[]> =>
       orRedisError(client.lrange(buildQueueKey('active'), 0, SAMPLED_JOBS - 1));
-    const ids = await listActiveJobIds();
-    const workerActivityKeys = [buildQueueKey('limiter'), ...ids.map((id) => buildQueueKey(`${id}:lock`))];
+    const activeJobIds = await listActiveJobIds();
+    const workerActivityKeys = [
+      buildQueueKey('limiter'),
+      ...activeJobIds.map((id) => buildQueueKey(`${id}:lock`)),
+    ];
     if ((await orRedisError(client.exists(workerActivityKeys))) > 0) continue;
     // List the active jobs again, because a busy worker may have finished them and released their locks since the first listing.
-    if ((await listActiveJobIds()).join() === ids.join()) unservedQueues.push(queue);
+    if ((await listActiveJobIds()).join() === activeJobIds.join()) unservedQueues.push(queue);
   }
   return unservedQueues;
 }
@@ -119,13 +122,13 @@ export async function findRetriedFailures(
   { client, prefix }: RedisHandle,
   queues: readonly QueueName[],
 ): Promise<JobFailure[]> {
-  const batch = client.pipeline();
+  const pipeline = client.pipeline();
   for (const queue of queues)
     for (const id of await orRedisError(
       client.zrange(`${prefix}:${queue}:delayed`, 0, String(SAMPLED_JOBS - 1)),
     ))
-      batch.hget(`${prefix}:${queue}:${id}`, 'failedReason');
-  const reasons = (await unwrapReplies(batch.exec())) as (string | null)[];
+      pipeline.hget(`${prefix}:${queue}:${id}`, 'failedReason');
+  const reasons = (await unwrapReplies(pipeline.exec())) as (string | null)[];
   return reasons.filter((reason) => reason !== null).map(parseFailedReason);
 }
 
@@ -138,9 +141,11 @@ export async function findUnrunDrill(
   queue: QueueName,
   since: Date,
 ): Promise<JobFailure | undefined> {
-  const ids = await orRedisError(client.zrevrangebyscore(`${prefix}:${queue}:failed`, '+inf', +since));
+  const failedJobIds = await orRedisError(
+    client.zrevrangebyscore(`${prefix}:${queue}:failed`, '+inf', +since),
+  );
   // The job id of a scheduled drill is the name of its cluster's folder in the store.
-  const id = ids.find((each) => /^[0-9a-f]{32}$/.test(each));
+  const id = failedJobIds.find((each) => /^[0-9a-f]{32}$/.test(each));
   const reason = id && (await orRedisError(client.hget(`${prefix}:${queue}:${id}`, 'failedReason')));
   return reason ? parseFailedReason(reason) : undefined;
 }

@@ -1,4 +1,4 @@
-import { describeWith, freePorts, RedisServer, requireRedis } from '@etcd-kloset/testing';
+import { describeWith, reserveFreePorts, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { connectRedis, type ConnectRedisOptions, type RedisHandle } from './connect-redis.ts';
 import { orRedisError } from './redis-errors.ts';
 import { assertRedisPolicy } from './redis-policy.ts';
@@ -22,7 +22,7 @@ await describeWith(requireRedis(), 'a connection to Redis', (program) => {
   }
 
   it('waits for a Redis that is unavailable at startup', async () => {
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const errors: string[] = [];
     const { client } = connect({
       url: `redis://127.0.0.1:${port}`,
@@ -47,7 +47,7 @@ await describeWith(requireRedis(), 'a connection to Redis', (program) => {
   });
 
   it('with failFast rejects commands while Redis is unavailable and then recovers', async () => {
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const { client } = connect({ url: `redis://127.0.0.1:${port}`, failFast: true });
     await expect(orRedisError(client.get('key'))).rejects.toMatchObject({
       code: 'redis.unreachable',

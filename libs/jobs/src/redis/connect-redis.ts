@@ -74,15 +74,16 @@ export function connectRedis(options: ConnectRedisOptions): RedisHandle {
     credentials: createCredentialsReader(parsedUrl.credentials, options.readUrl),
     tls: isTls ? () => withDefaultCas(typeof tls === 'function' ? tls() : tls) : undefined,
   };
-  const master = trackMaster(settings);
-  const openClient = (fast: boolean): Redis => {
-    const { mostMs, ...retryOptions } = fast ? FAIL_FAST : WAIT_FOR_REDIS;
+  const masterTracker = trackMaster(settings);
+  const openClient = (shouldFailFast: boolean): Redis => {
+    const { mostMs: maxReconnectDelayMs, ...retryOptions } = shouldFailFast ? FAIL_FAST : WAIT_FOR_REDIS;
     const clientOptions = {
       ...COMMON_OPTIONS,
-      ...master.options,
+      ...masterTracker.options,
       ...retryOptions,
       ...(isTls && { tls: {} }),
-      retryStrategy: (times: number): number => reconnectDelayMs(master.tries(times), mostMs),
+      retryStrategy: (times: number): number =>
+        reconnectDelayMs(masterTracker.tries(times), maxReconnectDelayMs),
       connectionName: options.name,
     };
     const newClient =

@@ -18,7 +18,7 @@ const CREDENTIALS = ['username', 'password', 'sentinelUsername', 'sentinelPasswo
  * Turns the credentials in a client's options into getters, which ioredis reads for every connection. BullMQ copies
  * the options for its own clients, so this must be called from the connector, which every client constructs.
  */
-export function readOnEachConnection(
+export function installCredentialGetters(
   options: RedisOptions,
   { credentials }: Pick<ConnectionSettings, 'credentials'>,
 ): void {

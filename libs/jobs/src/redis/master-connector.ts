@@ -1,7 +1,7 @@
 import { connect as connectPlain, isIP, Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { AbstractConnector, Redis, type RedisOptions } from 'ioredis';
-import { type ConnectionSettings, readOnEachConnection, type RedisTls } from './connection-settings.ts';
+import { type ConnectionSettings, installCredentialGetters, type RedisTls } from './connection-settings.ts';
 import { type Address, badUrlError } from './redis-url.ts';
 
 type EmitError = (type: string, error: Error) => void;
@@ -30,8 +30,8 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
   let slotOwnerAddress: Address | undefined;
   let lastAddress: Address | undefined;
   let wasCommandRejected = false;
-  let refusals = 0;
-  let refusedAt = -Infinity;
+  let recentRejectionCount = 0;
+  let lastRejectedAtMs = -Infinity;
 
   class MasterConnector extends AbstractConnector {
     readonly #options: RedisOptions;
@@ -41,7 +41,7 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
       const redisOptions = options as RedisOptions;
       super(redisOptions.disconnectTimeout!);
       this.#options = redisOptions;
-      readOnEachConnection(redisOptions, { credentials });
+      installCredentialGetters(redisOptions, { credentials });
     }
 
     override connect(emitError: EmitError): Promise<Socket> {
@@ -50,20 +50,20 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
       lastAddress = targetAddress;
       this.#emitError = emitError;
       this.connecting = true;
-      const stream = openSocket(
+      const socket = openSocket(
         { ...targetAddress, family },
         host,
         tls && (() => ({ ...this.#options.tls, ...tls() })),
       );
-      this.stream = stream;
-      if (stream.errored !== null) this.firstError = stream.errored;
-      stream.once('error', (error) => (this.firstError = error));
-      stream.once('close', () => {
+      this.stream = socket;
+      if (socket.errored !== null) this.firstError = socket.errored;
+      socket.once('error', (error) => (this.firstError = error));
+      socket.once('close', () => {
         // The node may be gone permanently. Fall back to the configured address, which redirects to the new
         // owner.
         if (slotOwnerAddress === targetAddress) slotOwnerAddress = undefined;
       });
-      return Promise.resolve(stream);
+      return Promise.resolve(socket);
     }
 
     /**
@@ -76,7 +76,7 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
         this.#emitError('error', badUrlError('it is the address of a Sentinel'));
         return false;
       }
-      if (info['cluster_enabled'] === '1' || !isReadOnly((name) => info[name])) return true;
+      if (info['cluster_enabled'] === '1' || !isReadOnlyReplica((name) => info[name])) return true;
       this.#emitError('error', new Error('READONLY It is a replica.'));
       return false;
     }
@@ -104,20 +104,20 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
     },
     tries(times) {
       const now = performance.now();
-      if (now - refusedAt > REFUSALS_APART_MS) refusals = 0;
+      if (now - lastRejectedAtMs > REFUSALS_APART_MS) recentRejectionCount = 0;
       if (wasCommandRejected) {
-        refusals++;
-        refusedAt = now;
+        recentRejectionCount++;
+        lastRejectedAtMs = now;
         wasCommandRejected = false;
       }
-      return Math.max(times, refusals);
+      return Math.max(times, recentRejectionCount);
     },
   };
 }
 
 /** Decides from the fields of `INFO` whether the server is a read-only replica. */
-export function isReadOnly(field: (name: string) => string | undefined): boolean {
-  return field('role') === 'slave' && field('slave_read_only') !== '0';
+export function isReadOnlyReplica(readInfoField: (name: string) => string | undefined): boolean {
+  return readInfoField('role') === 'slave' && readInfoField('slave_read_only') !== '0';
 }
 
 /**

@@ -7,7 +7,7 @@ import path from 'node:path';
 import {
   type Certificates,
   describeWith,
-  freePorts,
+  reserveFreePorts,
   makeCertificates,
   RedisServer,
   requireRedis,
@@ -67,7 +67,7 @@ await describeWith(requireRedis(), 'Redis in production setups', (program) => {
     });
     afterAll(() => rm(folder, { recursive: true }));
     beforeEach(async () => {
-      const [port] = await freePorts(1);
+      const [port] = await reserveFreePorts(1);
       const { cert, key } = certificates.server;
       await start(
         ...['--tls-port', String(port), '--tls-cert-file', cert, '--tls-key-file', key],
@@ -172,7 +172,7 @@ await describeWith(requireRedis(), 'Redis in production setups', (program) => {
   });
 
   it('follows the redirect of a Redis Cluster to the node that has the keys', async () => {
-    const ports = await freePorts(2);
+    const ports = await reserveFreePorts(2);
     const nodes = await Promise.all(
       ports.map((port) => start('--cluster-enabled', 'yes', '--cluster-port', String(port))),
     );

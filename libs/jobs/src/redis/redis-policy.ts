@@ -1,6 +1,6 @@
 import { type Redis } from 'ioredis';
 import { JobsError } from '../errors.ts';
-import { isReadOnly } from './master-connector.ts';
+import { isReadOnlyReplica } from './master-connector.ts';
 import { orRedisError, toRedisError } from './redis-errors.ts';
 
 export interface RedisPolicyOptions {
@@ -37,14 +37,14 @@ export async function assertRedisPolicy(client: Redis, options: RedisPolicyOptio
         'Enable the persistence feature of the service. Otherwise a restart or failover can lose running backups and the job history.',
     );
   }
-  const { leastMemory = 0, onWarning } = options;
+  const { leastMemory: minMemoryBytes = 0, onWarning } = options;
   if (
     serverSettings.memory !== undefined &&
     serverSettings.memory > 0 &&
-    serverSettings.memory < leastMemory
+    serverSettings.memory < minMemoryBytes
   ) {
     onWarning?.(
-      `Redis may use ${serverSettings.memory} bytes, but should have ${leastMemory}, twice the size of the staging area. ` +
+      `Redis may use ${serverSettings.memory} bytes, but should have ${minMemoryBytes}, twice the size of the staging area. ` +
         'Raise its maxmemory, or lower limits.stagingBytes.',
     );
   }
@@ -69,14 +69,14 @@ async function readServerSettings(client: Redis): Promise<RedisFacts> {
   const info = await readInfo(client);
   const readInfoField = (name: string): string | undefined =>
     new RegExp(`^${name}:(.*)\\r?$`, 'm').exec(info)?.[1]?.trim();
-  const aof = readInfoField('aof_enabled');
-  const memory = readInfoField('maxmemory');
+  const aofEnabledField = readInfoField('aof_enabled');
+  const maxMemoryField = readInfoField('maxmemory');
   return {
-    isReadOnly: isReadOnly(readInfoField),
+    isReadOnly: isReadOnlyReplica(readInfoField),
     version: readInfoField('redis_version'),
     policy: readInfoField('maxmemory_policy'),
-    appendOnly: aof === undefined ? undefined : aof === '1',
-    memory: memory === undefined ? undefined : Number(memory),
+    appendOnly: aofEnabledField === undefined ? undefined : aofEnabledField === '1',
+    memory: maxMemoryField === undefined ? undefined : Number(maxMemoryField),
   };
 }
 

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import { type Redis, type RedisOptions, SentinelConnector } from 'ioredis';
 import { JobsError } from '../errors.ts';
-import { type ConnectionSettings, readOnEachConnection } from './connection-settings.ts';
+import { type ConnectionSettings, installCredentialGetters } from './connection-settings.ts';
 import { toRedisError } from './redis-errors.ts';
 import { type RedisUrl } from './redis-url.ts';
 
@@ -17,7 +17,7 @@ export function toSentinelOptions(
     constructor(connectorOptions: unknown) {
       const options = connectorOptions as RedisOptions;
       super(options);
-      readOnEachConnection(options, settings);
+      installCredentialGetters(options, settings);
       // ioredis prints the errors of its connections to Sentinels unless they have a listener.
       const originalConnect = Reflect.get(this, 'connectToSentinel') as (...args: unknown[]) => Redis;
       Reflect.set(this, 'connectToSentinel', (...args: unknown[]) =>

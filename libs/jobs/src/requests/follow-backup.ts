@@ -1,7 +1,7 @@
 import { type BackupResult, uuid } from '../backup/backup-job.ts';
 import { type CloudEvent, type EventType } from '../events/event-types.ts';
 import { BATCH_SIZE, readBatches } from '../events/read-events.ts';
-import { matchesFilter, readEntry } from '../events/stream.ts';
+import { matchesFilter, tryParseEntry } from '../events/stream.ts';
 import { undefinedOnAbort, retryUntilAborted } from '../events/abortable-retry.ts';
 import { failureToError } from '../queues/child-jobs.ts';
 import { type RedisHandle } from '../redis/connect-redis.ts';
@@ -51,7 +51,7 @@ export async function* followBackup(
   request: string,
   options: FollowBackupOptions = {},
 ): AsyncGenerator<CloudEvent, void, undefined> {
-  const { signal = new AbortController().signal, progress = false } = options;
+  const { signal = new AbortController().signal, progress: includesProgress = false } = options;
   if (!uuid.safeParse(request).success) throw unknownRequestError(request);
   const pollRequestState = (): Promise<RequestOutcome | undefined> =>
     undefinedOnAbort(
@@ -64,14 +64,14 @@ export async function* followBackup(
   if (initialState.is === 'stuck') throw failureToError(initialState.failure);
 
   const tracker = new RequestTracker(request);
-  const types: readonly EventType[] = progress ? [...TYPES, 'backup.progress'] : TYPES;
+  const types: readonly EventType[] = includesProgress ? [...TYPES, 'backup.progress'] : TYPES;
   const startId = `${Math.max(0, initialState.at - MAX_CLOCK_SKEW_MS)}-0`;
   let nextPollAt = 0;
   let jobNotFoundCount = 0;
   for await (const entries of readBatches(redis, { from: startId, signal, blockMs: POLL_INTERVAL_MS })) {
     for (const entry of entries) {
       if (!matchesFilter(entry, { types })) continue;
-      const parsedEntry = readEntry(entry);
+      const parsedEntry = tryParseEntry(entry);
       if ('event' in parsedEntry) yield* tracker.processEvent(parsedEntry.event);
       if (tracker.ended) return;
     }
@@ -105,8 +105,8 @@ export async function* followBackup(
   /** Rebuilds the final events from the backup's job if they are overdue. */
   async function rebuildFinalEventsFromJob({ backup, store, source }: AcceptedBackup): Promise<CloudEvent[]> {
     if (tracker.ended) return [];
-    const work = retryUntilAborted(signal, () => lookUpBackup(redis, { backup, store, source }));
-    const outcome = await undefinedOnAbort(signal, work);
+    const backupLookup = retryUntilAborted(signal, () => lookUpBackup(redis, { backup, store, source }));
+    const outcome = await undefinedOnAbort(signal, backupLookup);
     // The dispatcher may record a request as accepted just before it adds the job, so tolerate one miss.
     jobNotFoundCount = outcome === 'unknown' ? jobNotFoundCount + 1 : 0;
     if (jobNotFoundCount > 1) throw unknownRequestError(request);

@@ -54,9 +54,9 @@ function isRequestsQueue(redis: RedisHandle | RequestsQueue): redis is RequestsQ
   return redis instanceof Queue;
 }
 
-async function waitUntilQueued(added: Promise<unknown>, request: string): Promise<void> {
+async function waitUntilQueued(pendingAdd: Promise<unknown>, request: string): Promise<void> {
   try {
-    await withTimeout(added, REQUEST_TIMEOUT_MS, () => unconfirmedRequestError(request));
+    await withTimeout(pendingAdd, REQUEST_TIMEOUT_MS, () => unconfirmedRequestError(request));
   } catch (error) {
     if (error instanceof JobsError && error.code === 'redis.unreachable')
       throw unconfirmedRequestError(request, error);

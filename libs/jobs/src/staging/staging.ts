@@ -134,8 +134,8 @@ export class Staging {
    * @param mac authenticates the object to the worker that commits the backup
    */
   async replaceBySealed(ref: ChunkRef, bytes: Uint8Array, digest: string, mac: string): Promise<StoredChunk> {
-    const lease = buildLeaseName(ref, String(ref.sequence));
-    await this.#writeData(`${lease}:${digest}`, bytes);
+    const leaseName = buildLeaseName(ref, String(ref.sequence));
+    await this.#writeData(`${leaseName}:${digest}`, bytes);
     const state = parseChunkState(
       await this.#runScript(
         REPLACE_WITH_ENCRYPTED,
@@ -193,8 +193,10 @@ export class Staging {
     attempt: string,
     signal: AbortSignal,
   ): AsyncGenerator<NumberedChunk, void, undefined> {
-    const [stream, macs] = ['stored', 'macs'].map((keyKind) => this.#buildKey(keyKind, backup, attempt));
-    return watchStoredChunks(this.#redis, { stream: stream!, macs: macs! }, signal);
+    const [streamKey, macsKey] = ['stored', 'macs'].map((keyKind) =>
+      this.#buildKey(keyKind, backup, attempt),
+    );
+    return watchStoredChunks(this.#redis, { stream: streamKey!, macs: macsKey! }, signal);
   }
 
   /**
@@ -222,15 +224,15 @@ export class Staging {
     const fields = (await this.#runScript(USAGE)) as string[];
     const bytesByStore: Record<string, number> = {};
     const bytesByBackup: Record<string, number> = {};
-    let total = 0;
+    let totalBytes = 0;
     for (let index = 0; index < fields.length; index += 2) {
       const [scope = '', name = ''] = fields[index]!.split('/');
       const bytes = Number(fields[index + 1]);
       if (scope === 'store') bytesByStore[name] = bytes;
       else if (scope === 'backup') bytesByBackup[name] = bytes;
-      else total = bytes;
+      else totalBytes = bytes;
     }
-    return { total, byStore: bytesByStore, byBackup: bytesByBackup };
+    return { total: totalBytes, byStore: bytesByStore, byBackup: bytesByBackup };
   }
 
   /** Releases expired leases and recomputes the usage counters. Call it about once a minute. */
@@ -252,22 +254,22 @@ export class Staging {
     signal: AbortSignal = new AbortController().signal,
   ): Promise<void> {
     const { perBackupBytes, perStoreBytes, totalBytes, expiryMs } = this.limits;
-    const lease = buildLeaseName(ref, name);
+    const leaseName = buildLeaseName(ref, name);
     const tryReserveAndWrite = async (): Promise<boolean> => {
-      const answer = await this.#runScript(
+      const reservationReply = await this.#runScript(
         RESERVE,
         ...[ref.backup, ref.attempt, name, store, bytes.length],
         ...[perBackupBytes, perStoreBytes, totalBytes, RESERVED_MS, expiryMs, WAITER_TIMEOUT_MS],
       );
-      if (answer === 'superseded') throw supersededError(ref);
-      if (answer === 'known') return true;
-      if (answer === 'wait') return false;
-      await this.#writeData(lease, bytes);
+      if (reservationReply === 'superseded') throw supersededError(ref);
+      if (reservationReply === 'known') return true;
+      if (reservationReply === 'wait') return false;
+      await this.#writeData(leaseName, bytes);
       const arrivalReply = await this.#runScript(ARRIVED, ref.backup, ref.attempt, name, expiryMs);
       if (arrivalReply === 'superseded') throw supersededError(ref);
       return arrivalReply === 'ok';
     };
-    const leaveWaitingLists = (): Promise<unknown> => this.#runScript(LEAVE, lease, store);
+    const leaveWaitingLists = (): Promise<unknown> => this.#runScript(LEAVE, leaseName, store);
     await waitForSpace(tryReserveAndWrite, leaveWaitingLists, signal, expiryMs);
   }
 

@@ -5,16 +5,16 @@ const SHORTEST_MS = 5;
 const LONGEST_MS = 100;
 
 /**
- * Calls `reserve` until it returns true, at growing intervals of up to 100 ms. On abort, even while Redis is
- * unresponsive, it calls `leave` and throws the signal's reason.
+ * Calls `tryReserve` until it returns true, at growing intervals of up to 100 ms. On abort, even while Redis is
+ * unresponsive, it calls `leaveWaitingLists` and throws the signal's reason.
  *
- * @param fullRedisMs how long to wait for a full Redis; giving up means that etcd is read again
+ * @param fullRedisTimeoutMs how long to wait for a full Redis; giving up means that etcd is read again
  */
 export async function waitForSpace(
-  reserve: () => Promise<boolean>,
-  leave: () => Promise<unknown>,
+  tryReserve: () => Promise<boolean>,
+  leaveWaitingLists: () => Promise<unknown>,
   signal: AbortSignal,
-  fullRedisMs: number,
+  fullRedisTimeoutMs: number,
 ): Promise<void> {
   signal.throwIfAborted();
   const { promise: abortPromise, reject } = Promise.withResolvers<never>();
@@ -26,18 +26,18 @@ export async function waitForSpace(
   try {
     for (let delayMs = SHORTEST_MS; ; delayMs = Math.min(LONGEST_MS, delayMs * 1.5)) {
       try {
-        if (await Promise.race([reserve(), abortPromise])) return;
+        if (await Promise.race([tryReserve(), abortPromise])) return;
         redisFullSince = undefined;
       } catch (error) {
         if (signal.aborted || !isJobsError(error) || error.code !== 'redis.full') throw error;
         redisFullSince ??= Date.now();
-        if (Date.now() - redisFullSince > fullRedisMs) throw error;
+        if (Date.now() - redisFullSince > fullRedisTimeoutMs) throw error;
       }
       await Promise.race([sleep(delayMs * (0.5 + Math.random() / 2)), abortPromise]);
     }
   } catch (error) {
     // A failure is harmless, because the writer's place in the waiting list expires after a few seconds anyway.
-    if (signal.aborted) leave().catch(() => undefined);
+    if (signal.aborted) leaveWaitingLists().catch(() => undefined);
     throw error;
   } finally {
     signal.removeEventListener('abort', onAbort);

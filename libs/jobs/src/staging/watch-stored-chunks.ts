@@ -49,17 +49,20 @@ export async function* watchStoredChunks(
 
 async function readNextStoredChunks(
   client: Redis,
-  { stream, macs }: StoredKeys,
-  since: string,
+  { stream: streamKey, macs: macsKey }: StoredKeys,
+  afterEntryId: string,
   signal: AbortSignal,
 ): Promise<[string, NumberedChunk][]> {
   try {
-    const answer = await client.xread('COUNT', 1000, 'BLOCK', BLOCK_MS, 'STREAMS', stream, since);
+    const answer = await client.xread('COUNT', 1000, 'BLOCK', BLOCK_MS, 'STREAMS', streamKey, afterEntryId);
     const storedEntries = (answer?.[0]?.[1] ?? []).map(
       ([id, fields]) => [id, parseStoredEntry(fields)] as const,
     );
     if (storedEntries.length === 0) return [];
-    const storedMacs = await client.hmget(macs, ...storedEntries.map(([, { sequence }]) => String(sequence)));
+    const storedMacs = await client.hmget(
+      macsKey,
+      ...storedEntries.map(([, { sequence }]) => String(sequence)),
+    );
     return storedEntries.map(([id, chunk], at) => [id, { ...chunk, mac: storedMacs[at] ?? undefined }]);
   } catch {
     // The connection reports errors to its own listener. Here a failure only means that nothing was read.

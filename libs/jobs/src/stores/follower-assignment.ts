@@ -74,16 +74,16 @@ const SHARE = redisScript(`
  */
 export async function shareClusters(
   { client, prefix }: RedisHandle,
-  { follower, clusters, held, takesMore = true, expiryMs }: SharedClusters,
+  { follower, clusters, held: heldClusters, takesMore = true, expiryMs }: SharedClusters,
 ): Promise<readonly string[]> {
   const remainingClusters = new Set(clusters);
-  const keptClusters = held.filter((cluster) => remainingClusters.delete(cluster));
+  const stillAssignedClusters = heldClusters.filter((cluster) => remainingClusters.delete(cluster));
   const args = [
     follower,
     expiryMs,
     takesMore ? 1 : 0,
-    keptClusters.length,
-    ...keptClusters,
+    stillAssignedClusters.length,
+    ...stillAssignedClusters,
     ...remainingClusters,
   ];
   return (await runScript(client, SHARE, keys.followers(prefix), args)) as string[];
@@ -94,11 +94,11 @@ const ALIVE_MS = 2 * 60_000;
 
 /** Whether any follower has polled recently. */
 export async function hasLiveFollower({ client, prefix }: RedisHandle): Promise<boolean> {
-  const [seconds] = await orRedisError(client.time());
+  const [redisNowSeconds] = await orRedisError(client.time());
   const fields = Object.entries(await orRedisError(client.hgetall(keys.followers(prefix))));
   return fields.some(
     ([field, polledAt]) =>
-      field.startsWith('follower ') && Number(seconds) * 1000 - Number(polledAt) < ALIVE_MS,
+      field.startsWith('follower ') && Number(redisNowSeconds) * 1000 - Number(polledAt) < ALIVE_MS,
   );
 }
 

@@ -7,7 +7,7 @@ import https from 'node:https';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type Certificates, freePorts, makeCertificates } from '@etcd-kloset/testing';
+import { type Certificates, reserveFreePorts, makeCertificates } from '@etcd-kloset/testing';
 import { jest } from '@jest/globals';
 import { makeEvent } from '../events/cloud-event.ts';
 import { type CloudEvent } from '../events/event-types.ts';
@@ -214,7 +214,7 @@ describe('a webhook delivery', () => {
   });
 
   it('is retryable if the receiver is unreachable', async () => {
-    await expect(deliver(inside((await freePorts(1))[0]!), EVENT)).rejects.toMatchObject({
+    await expect(deliver(inside((await reserveFreePorts(1))[0]!), EVENT)).rejects.toMatchObject({
       code: 'webhook.unreachable',
       retryable: true,
     });

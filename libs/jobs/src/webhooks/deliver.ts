@@ -85,8 +85,8 @@ export async function postToWebhook(
   options: Pick<DeliverOptions, 'signal' | 'limits' | 'resolve'> & { readonly readFailure?: ReadFailure },
 ): Promise<Delivered> {
   const url = parseWebhookUrl(webhook);
-  const start = performance.now();
-  const answer = await postAndClassifyErrors(webhook, url, {
+  const startedAtMs = performance.now();
+  const response = await postAndClassifyErrors(webhook, url, {
     body,
     headers: {
       'user-agent': 'etcd-kloset',
@@ -100,9 +100,9 @@ export async function postToWebhook(
     limits: options.limits,
     signal: options.signal,
   });
-  const { status, reason } = options.readFailure?.(answer) ?? { status: answer.status };
-  if (status >= 200 && status < 300) return { status, durationMs: performance.now() - start };
-  throw statusError(webhook, url, { ...answer, status }, reason);
+  const { status, reason } = options.readFailure?.(response) ?? { status: response.status };
+  if (status >= 200 && status < 300) return { status, durationMs: performance.now() - startedAtMs };
+  throw statusError(webhook, url, { ...response, status }, reason);
 }
 
 function parseWebhookUrl(webhook: WebhookTarget): URL {

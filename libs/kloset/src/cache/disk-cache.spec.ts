@@ -67,8 +67,8 @@ describe('the disk cache', () => {
     expect(await open().get(table('1'))).toEqual(Buffer.from('ab'));
     expect(await open().get(table('2'))).toBeUndefined();
     expect(await open(undefined, 'b'.repeat(32)).get(table('1'))).toBeUndefined();
-    await open().forget(table('1'));
-    await open().forget(table('1'));
+    await open().evict(table('1'));
+    await open().evict(table('1'));
     expect(await open().get(table('1'))).toBeUndefined();
   });
 

@@ -17,7 +17,7 @@ export interface ObjectCache {
   /** Stores an object in its encrypted form. Kinds that are not cached are ignored. */
   put(name: string, parts: Uint8Array | readonly Uint8Array[]): Promise<void>;
   /** Removes an entry that failed verification or was deleted from the store. */
-  forget(name: string): Promise<void>;
+  evict(name: string): Promise<void>;
 }
 
 /**
@@ -81,15 +81,15 @@ export function createDiskCache(
   { folder, maxBytes = DEFAULT_CACHE_BYTES, isBesideStore = false, warn }: DiskCacheOptions,
 ): ObjectCache {
   const shouldCache = isBesideStore ? isSummariesOrKeyListEntry : isCacheable;
-  let isBroken = false;
+  let isCacheDisabled = false;
   /** The folder's size at the last scan, plus the bytes written since. Undefined before the first scan. */
   let totalBytes: number | undefined;
   let evictionPromise: Promise<void> | undefined;
   const getEntryPath = (name: string): string => path.join(folder, storeId, name);
 
   function disableCache(error: unknown): void {
-    if (isBroken) return;
-    isBroken = true;
+    if (isCacheDisabled) return;
+    isCacheDisabled = true;
     warn(
       `The cache folder ${folder} cannot be used (${(error as Error).message}), so everything is read from the store.`,
     );
@@ -108,7 +108,7 @@ export function createDiskCache(
 
   return {
     async get(name, mostBytes = maxBytes) {
-      if (isBroken || !shouldCache(name)) return undefined;
+      if (isCacheDisabled || !shouldCache(name)) return undefined;
       try {
         return await readEntry(getEntryPath(name), Math.min(maxBytes, mostBytes));
       } catch (error) {
@@ -118,20 +118,20 @@ export function createDiskCache(
     },
 
     async put(name, parts) {
-      if (isBroken || !shouldCache(name)) return;
-      const list = parts instanceof Uint8Array ? [parts] : parts;
-      const size = list.reduce((sum, part) => sum + part.byteLength, 0);
+      if (isCacheDisabled || !shouldCache(name)) return;
+      const buffers = parts instanceof Uint8Array ? [parts] : parts;
+      const size = buffers.reduce((sum, part) => sum + part.byteLength, 0);
       if (size > maxBytes * LARGEST_SHARE) return;
       try {
-        await writeEntry(getEntryPath(name), list);
+        await writeEntry(getEntryPath(name), buffers);
         await evictIfFull(size);
       } catch (error) {
         disableCache(error);
       }
     },
 
-    async forget(name) {
-      if (isBroken || !shouldCache(name)) return;
+    async evict(name) {
+      if (isCacheDisabled || !shouldCache(name)) return;
       await rm(getEntryPath(name), { force: true }).catch(disableCache);
     },
   };
@@ -219,11 +219,11 @@ async function evictOldest(folder: string, maxBytes: number): Promise<number> {
 async function* scanEntriesAndDeleteStaleTemps(folder: string): AsyncGenerator<CacheEntry> {
   for (const storeId of await readdir(folder)) {
     if (!/^[0-9a-f]{32}$/.test(storeId)) continue;
-    const root = path.join(folder, storeId);
-    for (const entry of await readdir(root, { recursive: true, withFileTypes: true })) {
+    const storeCacheFolder = path.join(folder, storeId);
+    for (const entry of await readdir(storeCacheFolder, { recursive: true, withFileTypes: true })) {
       if (!entry.isFile()) continue;
       const file = path.join(entry.parentPath, entry.name);
-      const name = path.relative(root, file).split(path.sep).join('/');
+      const name = path.relative(storeCacheFolder, file).split(path.sep).join('/');
       const nameWithoutTempSuffix = name.replace(/\.[0-9a-f]{12}\.tmp$/, '');
       if (!isCacheable(nameWithoutTempSuffix)) continue;
       // Another process may have removed the file since the folder was listed.

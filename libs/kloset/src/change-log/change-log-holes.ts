@@ -56,17 +56,17 @@ export function findHoles<Segment extends LinkedSegment>(
   const holes: ChangeLogHole<Segment>[] = [];
   let reachedRevision: number | undefined;
   let nextIndex = 0;
-  for (const { after: spanStart, to: end } of spans) {
+  for (const { after: spanStart, to: spanEnd } of spans) {
     const afterRevision = reachedRevision ?? spanStart;
-    reachedRevision = Math.max(afterRevision, end);
+    reachedRevision = Math.max(afterRevision, spanEnd);
     if (spanStart <= afterRevision) continue;
     while ((historySegments[nextIndex]?.after ?? Infinity) < spanStart) nextIndex++;
     const nextSegment = historySegments[nextIndex];
     const mayHaveExpired = nextIndex === 0 && !(isNewestTimeline && afterRevision >= latestRevision);
-    const hasBase = snapshots.some((snapshot) => snapshot.to <= afterRevision);
+    const hasBaseSnapshot = snapshots.some((snapshot) => snapshot.to <= afterRevision);
     if (
       nextSegment === undefined ||
-      !hasBase ||
+      !hasBaseSnapshot ||
       mayHaveExpired ||
       !continuesLostSegment(nextSegment, spanStart, snapshots)
     )

@@ -25,11 +25,11 @@ type Run = SegmentOutline[];
 /** The state kept for one etcd cluster id while its snapshots and segments are processed in time order. */
 interface History {
   /** Undefined before the first snapshot, and between a rollback and the next snapshot. */
-  current: TimelineDraft | undefined;
+  currentTimeline: TimelineDraft | undefined;
   /** The runs of consecutive segments that belong to the current timeline. */
   runs: Run[];
   /** Runs of consecutive segments that started before their base snapshot was taken. */
-  waiting: Run[];
+  runsAwaitingSnapshot: Run[];
 }
 
 /**
@@ -43,46 +43,59 @@ export async function deriveTimelines(
   signal: AbortSignal | undefined,
 ): Promise<TimelineDraft[]> {
   const rowComparison = new RowComparison(cluster, signal);
-  const drafts: TimelineDraft[] = [];
+  const timelineDrafts: TimelineDraft[] = [];
   const histories = new Map<string | undefined, History>();
   const getOrCreateHistory = (etcdCluster: string | undefined): History => {
     if (!histories.has(etcdCluster))
-      histories.set(etcdCluster, { current: undefined, runs: [], waiting: [] });
+      histories.set(etcdCluster, { currentTimeline: undefined, runs: [], runsAwaitingSnapshot: [] });
     return histories.get(etcdCluster)!;
   };
-  const runs = groupConsecutiveSegments(segments);
+  const unassignedSegmentRuns = groupConsecutiveSegments(segments);
   const assignSegmentRunsStartedBy = async (
     timeMs: number,
     laterSnapshots: readonly SnapshotSummary[],
   ): Promise<void> => {
-    while (runs.length > 0 && runs[0]![0]!.receivedMs <= timeMs) {
-      const run = runs.shift()!;
+    while (unassignedSegmentRuns.length > 0 && unassignedSegmentRuns[0]![0]!.receivedMs <= timeMs) {
+      const segmentRun = unassignedSegmentRuns.shift()!;
       await assignSegmentRunToTimeline(
-        run,
-        getOrCreateHistory(run[0]!.etcdCluster),
+        segmentRun,
+        getOrCreateHistory(segmentRun[0]!.etcdCluster),
         laterSnapshots,
         rowComparison,
       );
     }
   };
   for (const [index, snapshot] of snapshots.entries()) {
-    if (runs.length > 0) await assignSegmentRunsStartedBy(Date.parse(snapshot.time), snapshots.slice(index));
+    if (unassignedSegmentRuns.length > 0)
+      await assignSegmentRunsStartedBy(Date.parse(snapshot.time), snapshots.slice(index));
     const clusterHistory = getOrCreateHistory(snapshot.etcd.clusterId);
-    let draft = await findTimelineContinuedBySnapshot(snapshot, clusterHistory, drafts, rowComparison);
-    if (draft === undefined)
-      drafts.push(
-        (draft = { etcdCluster: snapshot.etcd.clusterId, number: undefined, snapshots: [], segments: [] }),
+    let timelineDraft = await findTimelineContinuedBySnapshot(
+      snapshot,
+      clusterHistory,
+      timelineDrafts,
+      rowComparison,
+    );
+    if (timelineDraft === undefined)
+      timelineDrafts.push(
+        (timelineDraft = {
+          etcdCluster: snapshot.etcd.clusterId,
+          number: undefined,
+          snapshots: [],
+          segments: [],
+        }),
       );
-    if (draft !== clusterHistory.current) endTimeline(clusterHistory, Date.parse(snapshot.time));
-    clusterHistory.current = draft;
-    draft.number ??= snapshot.etcd.timeline;
-    draft.snapshots.push(snapshot);
-    for (const run of clusterHistory.waiting.splice(0))
-      if (!(await rowComparison.isUndone(run, snapshot))) clusterHistory.runs.push(run);
+    if (timelineDraft !== clusterHistory.currentTimeline)
+      endTimeline(clusterHistory, Date.parse(snapshot.time));
+    clusterHistory.currentTimeline = timelineDraft;
+    timelineDraft.number ??= snapshot.etcd.timeline;
+    timelineDraft.snapshots.push(snapshot);
+    for (const segmentRun of clusterHistory.runsAwaitingSnapshot.splice(0))
+      if (!(await rowComparison.wasSegmentRunRolledBack(segmentRun, snapshot)))
+        clusterHistory.runs.push(segmentRun);
   }
   await assignSegmentRunsStartedBy(Infinity, []);
   for (const history of histories.values()) endTimeline(history, Infinity);
-  return drafts;
+  return timelineDrafts;
 }
 
 /** Links segments into runs, ordered by the time of their first segment. A retraction is a run of its own. */
@@ -92,31 +105,33 @@ function groupConsecutiveSegments(segments: readonly SegmentOutline[]): Run[] {
   for (const segment of segments) {
     const { etcdCluster, after, to, missed: retraction } = segment;
     const predecessor = retraction === undefined ? runsByEnd.get(`${etcdCluster} ${after}`) : undefined;
-    const run = predecessor ?? [];
-    if (predecessor === undefined) runs.push(run);
+    const segmentRun = predecessor ?? [];
+    if (predecessor === undefined) runs.push(segmentRun);
     else runsByEnd.delete(`${etcdCluster} ${after}`);
-    run.push(segment);
-    if (retraction === undefined) runsByEnd.set(`${etcdCluster} ${to}`, run);
+    segmentRun.push(segment);
+    if (retraction === undefined) runsByEnd.set(`${etcdCluster} ${to}`, segmentRun);
   }
   // If a clock was ahead for a while, some segments sort after their successors. Use the order of arrival in the store
   // to reconnect their runs.
-  for (const run of runs) {
-    const firstSegment = run[0];
+  for (const segmentRun of runs) {
+    const firstSegment = segmentRun[0];
     const predecessor =
       firstSegment && firstSegment.missed === undefined
         ? runsByEnd.get(`${firstSegment.etcdCluster} ${firstSegment.after}`)
         : undefined;
     if (
       predecessor === undefined ||
-      predecessor === run ||
+      predecessor === segmentRun ||
       predecessor.at(-1)!.arrived > firstSegment!.arrived
     )
       continue;
     runsByEnd.delete(`${firstSegment!.etcdCluster} ${firstSegment!.after}`);
-    runsByEnd.set(`${firstSegment!.etcdCluster} ${run.at(-1)!.to}`, predecessor);
-    for (const segment of run.splice(0)) predecessor.push(segment);
+    runsByEnd.set(`${firstSegment!.etcdCluster} ${segmentRun.at(-1)!.to}`, predecessor);
+    for (const segment of segmentRun.splice(0)) predecessor.push(segment);
   }
-  return runs.filter((run) => run.length > 0).sort((a, b) => a[0]!.receivedMs - b[0]!.receivedMs);
+  return runs
+    .filter((segmentRun) => segmentRun.length > 0)
+    .sort((a, b) => a[0]!.receivedMs - b[0]!.receivedMs);
 }
 
 /**
@@ -124,15 +139,15 @@ function groupConsecutiveSegments(segments: readonly SegmentOutline[]): Run[] {
  * one after a rollback, it goes to `history.waiting` instead.
  */
 async function assignSegmentRunToTimeline(
-  run: Run,
+  segmentRun: Run,
   history: History,
   laterSnapshots: readonly SnapshotSummary[],
   rowComparison: RowComparison,
 ): Promise<void> {
-  const [firstSegment] = run as [SegmentOutline];
-  const base = history.current?.snapshots.at(-1);
-  if (base === undefined) return void history.waiting.push(run);
-  if (firstSegment.missed !== undefined) return void history.runs.push(run);
+  const [firstSegment] = segmentRun as [SegmentOutline];
+  const baseSnapshot = history.currentTimeline?.snapshots.at(-1);
+  if (baseSnapshot === undefined) return void history.runsAwaitingSnapshot.push(segmentRun);
+  if (firstSegment.missed !== undefined) return void history.runs.push(segmentRun);
   const timelineSegments = history.runs.flat();
   const hasRevisionDecreased = timelineSegments.some(
     ({ to, receivedMs }) =>
@@ -140,48 +155,54 @@ async function assignSegmentRunToTimeline(
       receivedMs < firstSegment.receivedMs - SKEW_MS &&
       firstSegment.writeTimes !== '',
   );
-  if (hasRevisionDecreased || (await rowComparison.startsFromDifferentRow(firstSegment, base))) {
+  if (hasRevisionDecreased || (await rowComparison.startsFromDifferentRow(firstSegment, baseSnapshot))) {
     endTimeline(history, firstSegment.receivedMs);
-    return void history.waiting.push(run);
+    return void history.runsAwaitingSnapshot.push(segmentRun);
   }
   const continuesCurrentTimeline =
-    firstSegment.after <= base.revision || timelineSegments.some(({ to }) => to === firstSegment.after);
+    firstSegment.after <= baseSnapshot.revision ||
+    timelineSegments.some(({ to }) => to === firstSegment.after);
   const hasLaterBaseSnapshot = laterSnapshots.some(
     ({ etcd, revision }) => etcd.clusterId === firstSegment.etcdCluster && revision >= firstSegment.after,
   );
-  (continuesCurrentTimeline || !hasLaterBaseSnapshot ? history.runs : history.waiting).push(run);
+  (continuesCurrentTimeline || !hasLaterBaseSnapshot ? history.runs : history.runsAwaitingSnapshot).push(
+    segmentRun,
+  );
 }
 
 function endTimeline(history: History, timeMs: number): void {
   for (const segment of history.runs.splice(0).flat())
-    if (segment.receivedMs <= timeMs + SKEW_MS) history.current?.segments.push(segment);
-  history.current = undefined;
+    if (segment.receivedMs <= timeMs + SKEW_MS) history.currentTimeline?.segments.push(segment);
+  history.currentTimeline = undefined;
 }
 
 /** Returns the timeline that a snapshot continues, or undefined if it starts a new one. */
 async function findTimelineContinuedBySnapshot(
   snapshot: SnapshotSummary,
-  { current, runs }: History,
-  drafts: readonly TimelineDraft[],
+  { currentTimeline, runs }: History,
+  timelineDrafts: readonly TimelineDraft[],
   rowComparison: RowComparison,
 ): Promise<TimelineDraft | undefined> {
   const { clusterId, timeline } = snapshot.etcd;
   // An imported file does not say which cluster wrote it.
   if (clusterId === undefined) return undefined;
   if (timeline !== undefined) {
-    const recordedTimeline = drafts.findLast(
+    const recordedTimeline = timelineDrafts.findLast(
       ({ etcdCluster, number }) => etcdCluster === clusterId && number === timeline,
     );
-    if (recordedTimeline !== undefined || timeline > 1 || current?.number !== undefined)
+    if (recordedTimeline !== undefined || timeline > 1 || currentTimeline?.number !== undefined)
       return recordedTimeline;
   }
-  const previousSnapshot = current?.snapshots.at(-1);
+  const previousSnapshot = currentTimeline?.snapshots.at(-1);
   if (previousSnapshot === undefined || previousSnapshot.insteadOf !== snapshot.insteadOf) return undefined;
-  if (await rowComparison.isRolledBack(previousSnapshot, snapshot)) return undefined;
-  for (const run of runs)
-    if (run.at(-1)!.to > previousSnapshot.revision && (await rowComparison.isUndone(run, snapshot)))
+  if (await rowComparison.hasRollbackBetween(previousSnapshot, snapshot)) return undefined;
+  for (const segmentRun of runs)
+    if (
+      segmentRun.at(-1)!.to > previousSnapshot.revision &&
+      (await rowComparison.wasSegmentRunRolledBack(segmentRun, snapshot))
+    )
       return undefined;
-  return current;
+  return currentTimeline;
 }
 
 /** Compares rows at one revision. Where the row is compacted or unreadable, there is no evidence of a rollback. */
@@ -195,7 +216,7 @@ class RowComparison {
   }
 
   /** Whether the later snapshot lacks the last write of the earlier one. */
-  async isRolledBack(earlier: SnapshotSummary, later: SnapshotSummary): Promise<boolean> {
+  async hasRollbackBetween(earlier: SnapshotSummary, later: SnapshotSummary): Promise<boolean> {
     if (later.revision < earlier.revision) return true;
     const keptAllRows =
       later.parent === earlier.id && later.rows.total - later.rows.new === earlier.rows.total;
@@ -207,8 +228,8 @@ class RowComparison {
   }
 
   /** Whether a run ended before a snapshot was taken, and the snapshot lacks the run's last write. */
-  async isUndone(run: Run, snapshot: SnapshotSummary): Promise<boolean> {
-    const lastSegment = run.at(-1)!;
+  async wasSegmentRunRolledBack(segmentRun: Run, snapshot: SnapshotSummary): Promise<boolean> {
+    const lastSegment = segmentRun.at(-1)!;
     if (lastSegment.missed !== undefined || lastSegment.receivedMs > Date.parse(snapshot.time)) return false;
     if (lastSegment.to > snapshot.revision) return true;
     const checksums = await this.#readChecksumsAtRevision(snapshot, lastSegment.to);

@@ -19,7 +19,7 @@ import { hasTooManyElements, parseJsonKeepingUnknownFields } from '../format/par
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { decodeHeader } from '../objects/header.ts';
 import { decryptObject, encryptObject, MAX_UNPACKED_BYTES } from '../objects/metadata-object.ts';
-import { readOnce } from '../store/read-memo.ts';
+import { readThroughMemo } from '../store/read-memo.ts';
 import { readObject, type SizeRange } from '../store/read-object.ts';
 import { type ListedSegment, listHeaderIndexes } from './list-change-log.ts';
 import { headerSchema } from './segment-schema.ts';
@@ -29,9 +29,12 @@ const count = z.int().nonnegative();
 const epoch = z.int().positive();
 const timestampedId = z.string().regex(/^\d{8}t\d{9}z-[0-9a-f]{8}$/);
 
-function isListOfCountLists(value: unknown): boolean {
-  const isCount = (each: unknown): boolean => Number.isSafeInteger(each) && (each as number) >= 0;
-  return Array.isArray(value) && value.every((list) => Array.isArray(list) && list.every(isCount));
+function isListOfUintLists(value: unknown): boolean {
+  const isNonNegativeInteger = (each: unknown): boolean =>
+    Number.isSafeInteger(each) && (each as number) >= 0;
+  return (
+    Array.isArray(value) && value.every((list) => Array.isArray(list) && list.every(isNonNegativeInteger))
+  );
 }
 
 const entrySchema = z.object({
@@ -50,7 +53,7 @@ const entrySchema = z.object({
       head: headerSchema.extend({
         writeTimes: z.string().optional(),
         rowCrcs: z.string().optional(),
-        several: z.custom<number[][]>(isListOfCountLists).optional(),
+        several: z.custom<number[][]>(isListOfUintLists).optional(),
       }),
     }),
   ),
@@ -183,7 +186,7 @@ export function decryptHeaderIndex(
   const reader = new ByteReader(plaintext, name);
   const { objects, snapshots } = parseJsonKeepingUnknownFields(
     (compiledIndexSchema ??= z.compile(indexSchema)),
-    reader.raw(reader.varint()),
+    reader.readBytes(reader.varint()),
     name,
   );
   const activityJson = plaintext.subarray(reader.position);
@@ -209,7 +212,7 @@ function readHeaderIndex(
 ): Promise<HeaderIndex | undefined> {
   const name = changeLogObjectName(cluster.id, id);
   const decryptIndex = (bytes: Buffer): HeaderIndex => decryptHeaderIndex(cluster, id, bytes);
-  return readOnce(cluster.store, name, async () => {
+  return readThroughMemo(cluster.store, name, async () => {
     const index = await ignoreObjectError(
       readObject({ storage: cluster.store.storage }, name, INDEX_BYTES, decryptIndex, signal),
       signal,
@@ -226,8 +229,8 @@ export function containsPeriod(outer: IndexPeriod, inner: IndexPeriod): boolean 
  * Leaves out each index that is superseded by an index of a longer period, or by a newer index of the same period. It
  * needs no key.
  */
-export function withoutSupersededIndexes(listed: readonly ListedSegment[]): ListedSegment[] {
-  const sortedIndexes = listed
+export function withoutSupersededIndexes(listedIndexObjects: readonly ListedSegment[]): ListedSegment[] {
+  const sortedIndexes = listedIndexObjects
     .map((index) => ({ index, ...parseIndexPeriod(index.id) }))
     .sort(
       (a, b) =>
@@ -248,13 +251,13 @@ export function withoutSupersededIndexes(listed: readonly ListedSegment[]): List
 /** Reads the current indexes among the listed ones. If an index is unusable, the indexes that it superseded are read instead. */
 export async function readCurrentIndexes(
   cluster: Cluster,
-  listed: readonly ListedSegment[],
+  listedIndexObjects: readonly ListedSegment[],
   signal: AbortSignal | undefined,
 ): Promise<HeaderIndex[]> {
   const indexes = new Map<ListedSegment, HeaderIndex | undefined>();
   for (;;) {
     const currentIndexes = withoutSupersededIndexes(
-      listed.filter((each) => !indexes.has(each) || indexes.get(each) !== undefined),
+      listedIndexObjects.filter((each) => !indexes.has(each) || indexes.get(each) !== undefined),
     );
     const unreadIndexes = currentIndexes.filter((each) => !indexes.has(each));
     if (unreadIndexes.length === 0) return currentIndexes.map((each) => indexes.get(each)!);
@@ -278,7 +281,7 @@ export async function readIndexesSince(
   const { store, id } = cluster;
   const { memo } = store;
   if (memo?.usesIndexes !== true) return [];
-  const listedIndexes = await readOnce(store, `indexes ${id}`, async () => {
+  const listedIndexes = await readThroughMemo(store, `indexes ${id}`, async () => {
     const allIndexes = (await ignoreObjectError(listHeaderIndexes(cluster, 0, signal), signal)) ?? [];
     return allIndexes.length === 0 || (await memo.hasKnownCorruption(cluster, signal)) ? [] : allIndexes;
   });

@@ -5,7 +5,7 @@ import { ignoreObjectError } from '../errors.ts';
 import { isRetractionId } from '../format/change-log-names.ts';
 import { changeLogObjectName, isMergedObjectId, parseIdTime } from '../format/object-names.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
-import { readOnce } from '../store/read-memo.ts';
+import { readThroughMemo } from '../store/read-memo.ts';
 import { digestIndexEntry, decodeIndexEntry, type HeaderIndex, toIndexEntry } from './header-index.ts';
 import { type ListedSegment } from './list-change-log.ts';
 import { type ObjectHeaders, readObjectHeaders } from './object-headers.ts';
@@ -29,7 +29,7 @@ export function createHeaderReader(
     const name = changeLogObjectName(cluster.id, id);
     const key = `${name} ${size} ${+modified}`;
     const readDirectly = (): Promise<ObjectHeaders> =>
-      readOnce(store, `headers ${key}`, async () => {
+      readThroughMemo(store, `headers ${key}`, async () => {
         const release = await readSemaphore.acquire();
         return readObjectHeaders(cluster, object, signal).finally(release);
       });
@@ -40,7 +40,7 @@ export function createHeaderReader(
     const entry = index?.objects.get(id);
     if (entry === undefined || (isMergedObjectId(id) && arrivedAfterEpochEnd(ring, entry.epoch, modified, 0)))
       return readDirectly();
-    return readOnce(store, `indexed ${key}`, () => {
+    return readThroughMemo(store, `indexed ${key}`, () => {
       const headersFromIndex = {
         object,
         epoch: entry.epoch,
@@ -52,7 +52,10 @@ export function createHeaderReader(
           result !== undefined && digestWithoutActivity(result) === digestWithoutActivity(headersFromIndex)
         );
       };
-      store.memo?.claims.set(name, { timeMs: +parseIdTime(id), isTrue: indexEntryMatchesObject });
+      store.memo?.unverifiedIndexEntries.set(name, {
+        timeMs: +parseIdTime(id),
+        matchesStoredObject: indexEntryMatchesObject,
+      });
       return Promise.resolve(headersFromIndex);
     });
   };

@@ -6,7 +6,7 @@ import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
 import { putSegment } from './segment.ts';
 import { findHighestRevision } from './highest-revision.ts';
-import { putMarker } from '../markers/markers.ts';
+import { putMarkerUnlessValidExists } from '../markers/markers.ts';
 
 let test: TestStore;
 let cluster: Cluster;
@@ -45,7 +45,7 @@ describe('the highest stored revision', () => {
   });
 
   it('can be that of an old, forgotten snapshot', async () => {
-    await putMarker(cluster, 'forgotten', await putSnapshot(900), {}, nextTime());
+    await putMarkerUnlessValidExists(cluster, 'forgotten', await putSnapshot(900), {}, nextTime());
     await putSnapshot(20);
     expect(await findHighestRevision(cluster)).toBe(900);
   });

@@ -7,7 +7,11 @@ import { newStore } from '../testing/new-store.ts';
 import { damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import { newTimestampedId } from '../format/object-names.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
-import { joinSegments, verifyAndListJoinedSegments, listJoinedSegments } from './joined-segments.ts';
+import {
+  buildMergedObject,
+  verifyAndListMergedSegments,
+  listUnverifiedMergedSegments,
+} from './joined-segments.ts';
 
 const BEGIN = Date.parse('2026-06-01T00:00:00Z');
 const bytes = fc.uint8Array({ maxLength: 40 });
@@ -47,9 +51,9 @@ describe('a merged object', () => {
   it('returns the segments that were merged into it', () => {
     fc.assert(
       fc.property(stretches, (all) => {
-        const { id, parts } = joinSegments(cluster, all);
+        const { id, parts } = buildMergedObject(cluster, all);
         const object = Buffer.concat(parts);
-        const found = verifyAndListJoinedSegments(cluster, id, object).segments;
+        const found = verifyAndListMergedSegments(cluster, id, object).segments;
         expect(
           found.map(({ offset, size, head, ...each }) => ({
             ...each,
@@ -64,16 +68,16 @@ describe('a merged object', () => {
   it('is refused if its headers are corrupt, or if it was renamed', () => {
     fc.assert(
       fc.property(stretches, damages, (all, damage) => {
-        const { id, parts } = joinSegments(cluster, all);
+        const { id, parts } = buildMergedObject(cluster, all);
         const beginning = Buffer.concat(parts.slice(0, 2));
         const other = damage(beginning);
-        const read = parseOrReject(() => verifyAndListJoinedSegments(cluster, id, other));
-        parseOrReject(() => listJoinedSegments(other, 'x'));
+        const read = parseOrReject(() => verifyAndListMergedSegments(cluster, id, other));
+        parseOrReject(() => listUnverifiedMergedSegments(other, 'x'));
         // The bytes after the signature are not checked here.
         const isSame = Buffer.compare(beginning, other.subarray(0, beginning.length)) === 0;
         expect(read instanceof Error).toBe(!isSame);
         const renamed = id.replace(/.{8}-joined$/, '00000000-joined');
-        expect(parseOrReject(() => verifyAndListJoinedSegments(cluster, renamed, beginning))).toMatchObject({
+        expect(parseOrReject(() => verifyAndListMergedSegments(cluster, renamed, beginning))).toMatchObject({
           code: 'seal.not-the-keeper',
         });
       }),

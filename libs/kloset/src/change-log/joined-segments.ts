@@ -63,7 +63,7 @@ interface Placed extends JoinedSegment {
  * @param replacedObjectId the id of a corrupt merged object that this one replaces
  * @throws `key.needs-keeper`
  */
-export function joinSegments(
+export function buildMergedObject(
   { ring, id: cluster }: Pick<Cluster, 'ring' | 'id'>,
   segments: readonly (JoinedSegment & { readonly chunk: Uint8Array })[],
   replacedObjectId = '',
@@ -82,14 +82,21 @@ export function joinSegments(
     head: head.length,
     chunk: chunk.length,
   }));
-  const directory = compressWithSizePrefix([Buffer.from(JSON.stringify({ format: 1, stretches: entries }))]);
+  const compressedDirectory = compressWithSizePrefix([
+    Buffer.from(JSON.stringify({ format: 1, stretches: entries })),
+  ]);
   const encryptedHeaders = Buffer.concat(segments.map(({ head }) => head));
-  const sizes = Buffer.alloc(8);
-  sizes.writeUInt32LE(directory.length);
-  sizes.writeUInt32LE(encryptedHeaders.length, 4);
-  const signedBytes = Buffer.concat([encodeHeader('KLJ', ring.epoch), sizes, directory, encryptedHeaders]);
+  const sectionLengthFields = Buffer.alloc(8);
+  sectionLengthFields.writeUInt32LE(compressedDirectory.length);
+  sectionLengthFields.writeUInt32LE(encryptedHeaders.length, 4);
+  const signedBytes = Buffer.concat([
+    encodeHeader('KLJ', ring.epoch),
+    sectionLengthFields,
+    compressedDirectory,
+    encryptedHeaders,
+  ]);
   const signature = signInContext(
-    ring.keeperKey(ring.epoch),
+    ring.maintenancePrivateKey(ring.epoch),
     buildSignatureContext(ring, cluster, id, ring.epoch),
     signedBytes,
   );
@@ -106,27 +113,27 @@ export function joinSegments(
  * @param firstBytes the object's first bytes, including all headers
  * @throws `object.malformed`, `store.newer-format`
  */
-export function listJoinedSegments(firstBytes: Uint8Array, name: string): readonly Placed[] {
+export function listUnverifiedMergedSegments(firstBytes: Uint8Array, name: string): readonly Placed[] {
   decodeHeader('KLJ', firstBytes, name);
   const reader = new ByteReader(firstBytes.subarray(HEADER_BYTES), name);
-  const [directoryBytes, headsBytes] = [reader.u32(), reader.u32()];
-  const directory = decompressWithSizePrefix(reader.raw(directoryBytes), name);
-  const encryptedHeaders = new ByteReader(reader.raw(headsBytes), name);
+  const [directoryLength, headersLength] = [reader.u32(), reader.u32()];
+  const directory = decompressWithSizePrefix(reader.readBytes(directoryLength), name);
+  const headersReader = new ByteReader(reader.readBytes(headersLength), name);
   let offset = HEADER_BYTES + reader.position + SIGNATURE_BYTES;
   const entries = parseJsonWithSchema(schema, directory, name).stretches;
-  const segments = entries.map(({ id, arrived, epoch, head, chunk: size }): Placed => {
+  const segments = entries.map(({ id, arrived, epoch, head: headerLength, chunk: size }): Placed => {
     const placedSegment = {
       id,
       arrived: new Date(arrived),
       epoch,
-      head: encryptedHeaders.raw(head),
+      head: headersReader.readBytes(headerLength),
       offset,
       size,
     };
     offset += size;
     return placedSegment;
   });
-  encryptedHeaders.requireEnd();
+  headersReader.requireEnd();
   return segments;
 }
 
@@ -135,26 +142,26 @@ export function listJoinedSegments(firstBytes: Uint8Array, name: string): readon
  *
  * @throws `object.malformed`, `store.newer-format`, `seal.not-the-keeper`, `key.epoch`
  */
-export function verifyAndListJoinedSegments(
+export function verifyAndListMergedSegments(
   { ring, id: cluster }: Pick<Cluster, 'ring' | 'id'>,
   id: string,
   firstBytes: Uint8Array,
 ): { readonly epoch: number; readonly segments: readonly Placed[] } {
   const name = changeLogObjectName(cluster, id);
-  const segments = listJoinedSegments(firstBytes, name);
+  const segments = listUnverifiedMergedSegments(firstBytes, name);
   const epoch = decodeHeader('KLJ', firstBytes, name);
-  const end = findHeadersEnd(firstBytes, name);
+  const headersEndOffset = findHeadersEnd(firstBytes, name);
   verifySignature(
-    ring.keeperPublicKey(epoch),
+    ring.maintenancePublicKey(epoch),
     buildSignatureContext(ring, cluster, id, epoch),
-    firstBytes.subarray(0, end - SIGNATURE_BYTES),
-    firstBytes.subarray(end - SIGNATURE_BYTES, end),
+    firstBytes.subarray(0, headersEndOffset - SIGNATURE_BYTES),
+    firstBytes.subarray(headersEndOffset - SIGNATURE_BYTES, headersEndOffset),
   );
   return { epoch, segments };
 }
 
 /**
- * Like `verifyAndListJoinedSegments`, but refuses an object that arrived after its maintenance key was revoked. The holder of
+ * Like `verifyAndListMergedSegments`, but refuses an object that arrived after its maintenance key was revoked. The holder of
  * an old key could otherwise backdate any segment.
  *
  * @throws also `key.ended`
@@ -164,16 +171,16 @@ export function verifyAndListSegmentsUnlessRevoked(
   { id, modified }: { readonly id: string; readonly modified: Date },
   firstBytes: Uint8Array,
 ): readonly Placed[] {
-  const { epoch, segments } = verifyAndListJoinedSegments(cluster, id, firstBytes);
+  const { epoch, segments } = verifyAndListMergedSegments(cluster, id, firstBytes);
   if (!arrivedAfterEpochEnd(cluster.ring, epoch, modified, 0)) return segments;
-  const object = changeLogObjectName(cluster.id, id);
+  const objectName = changeLogObjectName(cluster.id, id);
   throw new KlosetStoreError(
     'key.ended',
-    `${object} is ignored, because it was written with a revoked maintenance key.`,
+    `${objectName} is ignored, because it was written with a revoked maintenance key.`,
     {
       advice:
         'Give the host that prunes the store a new key. If it has one already, find out who else can write to the store.',
-      context: { object },
+      context: { object: objectName },
     },
   );
 }

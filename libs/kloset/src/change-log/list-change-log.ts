@@ -21,7 +21,7 @@ import {
   parseObjectName,
   getSegmentId,
   parseIdTime,
-  timestampPrefix,
+  getIdMillisecondPrefix,
 } from '../format/object-names.ts';
 
 type Place = Pick<Cluster, 'store' | 'id'>;
@@ -61,7 +61,7 @@ async function listFolder(
 
 /** Returns a text that sorts directly before all ids of a time. */
 function buildIdLowerBound(timeMs: number): string {
-  return timeMs <= 0 ? BEFORE_ORDINARY_IDS : timestampPrefix(newTimestampedId(new Date(timeMs)));
+  return timeMs <= 0 ? BEFORE_ORDINARY_IDS : getIdMillisecondPrefix(newTimestampedId(new Date(timeMs)));
 }
 
 /** Lists everything, including header indexes and the recent segments that have a roll-up. */
@@ -121,10 +121,10 @@ export async function listChangeLog(
       : await listRecentSegmentsWithoutRollUp(cluster, series, ordinaryObjects, signal);
   const { memo } = cluster.store;
   if (memo !== undefined) memo.hasSeenRecentSegments ||= series.length > 0;
-  const boundary = buildIdLowerBound(sinceMs);
+  const idLowerBound = buildIdLowerBound(sinceMs);
   return {
     objects: sortBySegmentId(
-      [...ordinaryObjects, ...recentSegments].filter(({ id }) => getSegmentId(id) > boundary),
+      [...ordinaryObjects, ...recentSegments].filter(({ id }) => getSegmentId(id) > idLowerBound),
     ),
     series,
   };
@@ -149,12 +149,12 @@ async function listSegmentAndMergedObjects(
   sinceMs: number,
   signal: AbortSignal | undefined,
 ): Promise<readonly ListedSegment[]> {
-  const memo = cluster.store.memo?.listings;
+  const cachedListings = cluster.store.memo?.listings;
   const [key, afterId, listedAtMs] = [cluster.id, buildIdLowerBound(sinceMs), Date.now()];
-  const earlierListing = memo?.get(key) as EarlierListing | undefined;
+  const earlierListing = cachedListings?.get(key) as EarlierListing | undefined;
   if (earlierListing === undefined) {
     const objects = await listFolder(cluster, '', { after: afterId, signal });
-    memo?.set(key, { after: afterId, listedAtMs, objects } satisfies EarlierListing);
+    cachedListings?.set(key, { after: afterId, listedAtMs, objects } satisfies EarlierListing);
     return objects;
   }
   // Start the new listing before the newest known object, because this host's clock may be ahead of the follower's.
@@ -175,7 +175,7 @@ async function listSegmentAndMergedObjects(
     ...earlierListing.objects.filter(({ id }) => id < relistBoundary),
     ...newerObjects,
   ];
-  memo!.set(key, {
+  cachedListings!.set(key, {
     after: [afterId, earlierListing.after].sort()[0]!,
     listedAtMs,
     objects,
@@ -205,11 +205,12 @@ async function listRecentSegmentsWithoutRollUp(
 ): Promise<ListedSegment[]> {
   const findRollUp = createRollUpLookup(ordinaryObjects);
   const listSeriesSegmentsWithoutRollUp = async (series: string): Promise<ListedSegment[]> => {
-    let number = 0;
-    while (number < MAX_BATCHES - 1 && findRollUp({ series, number })?.isLast === false) number++;
-    if (findRollUp({ series, number })?.isLast === true) return [];
+    let batchNumber = 0;
+    while (batchNumber < MAX_BATCHES - 1 && findRollUp({ series, number: batchNumber })?.isLast === false)
+      batchNumber++;
+    if (findRollUp({ series, number: batchNumber })?.isLast === true) return [];
     const listedObjects = await listFolder(cluster, seriesPrefix(series), {
-      after: batchPrefix({ series, number }),
+      after: batchPrefix({ series, number: batchNumber }),
       signal,
     });
     return listedObjects.filter(({ id }) => findRollUp(parseBatchFromRecentId(id)) === undefined);

@@ -108,7 +108,7 @@ export function findMassDeletions(
   const activityByMinute = Map.groupBy(activity, ({ minute }) => minute);
   const namespaceDeletions = findNamespaceDeletions(activityByMinute);
   const listNamespaceDeletions = (from: number, to: number) =>
-    namespaceDeletions.filter(({ first }) => first >= from && first <= to);
+    namespaceDeletions.filter(({ firstMinute }) => firstMinute >= from && firstMinute <= to);
   const minutes = [...activityByMinute.keys()].sort((a, b) => a - b);
   const deletionCountByMinute = new Map(
     minutes.map((minute) => [minute, countNonRoutineDeletions(activityByMinute.get(minute)!)]),
@@ -117,13 +117,15 @@ export function findMassDeletions(
   /** The first and last minute of a deletion that reaches the thresholds in this minute. */
   const findDeletionSurgePeriod = (minute: number, earliest: number): [number, number] | undefined => {
     if (countDeletionsInMinute(minute) === 0) return undefined;
-    const start = Math.max(minute - WINDOW_MINUTES + 1, earliest);
-    const usualDeletions = computeMedian(
-      inclusiveRange(Math.max(start - BASELINE_MINUTES, minutes[0]!), minute - 1).map(countDeletionsInMinute),
+    const windowStartMinute = Math.max(minute - WINDOW_MINUTES + 1, earliest);
+    const medianDeletionsPerMinute = computeMedian(
+      inclusiveRange(Math.max(windowStartMinute - BASELINE_MINUTES, minutes[0]!), minute - 1).map(
+        countDeletionsInMinute,
+      ),
     );
     const countExcessDeletions = (each: number): number =>
-      Math.max(0, countDeletionsInMinute(each) - 2 * usualDeletions);
-    const totalExcessDeletions = inclusiveRange(start, minute).reduce(
+      Math.max(0, countDeletionsInMinute(each) - 2 * medianDeletionsPerMinute);
+    const totalExcessDeletions = inclusiveRange(windowStartMinute, minute).reduce(
       (sum, each) => sum + countExcessDeletions(each),
       0,
     );
@@ -134,8 +136,8 @@ export function findMassDeletions(
     // An unrelated deletion earlier in the window must not move the restore point back by minutes.
     const hasTenthOfExcessDeletions = (each: number): boolean =>
       10 * countExcessDeletions(each) >= totalExcessDeletions;
-    let firstMinute = inclusiveRange(start, minute).find(hasTenthOfExcessDeletions)!;
-    if (firstMinute > start && countExcessDeletions(firstMinute - 1) > 0) firstMinute--;
+    let firstMinute = inclusiveRange(windowStartMinute, minute).find(hasTenthOfExcessDeletions)!;
+    if (firstMinute > windowStartMinute && countExcessDeletions(firstMinute - 1) > 0) firstMinute--;
     let lastMinute = minute;
     while (hasTenthOfExcessDeletions(lastMinute + 1)) lastMinute++;
     if (countExcessDeletions(lastMinute + 1) > 0) lastMinute++;
@@ -150,7 +152,10 @@ export function findMassDeletions(
       (listNamespaceDeletions(minute, minute).length > 0 ? ([minute, minute] as const) : undefined);
     if (period === undefined) continue;
     const [firstMinute] = period;
-    const lastMinute = Math.max(period[1], ...listNamespaceDeletions(...period).map((each) => each.last));
+    const lastMinute = Math.max(
+      period[1],
+      ...listNamespaceDeletions(...period).map((each) => each.lastMinute),
+    );
     const deletedNamespaces = listNamespaceDeletions(firstMinute, lastMinute).map(({ name }) => name);
     massDeletions.push({
       ...summarizeMassDeletion(
@@ -187,16 +192,16 @@ function countNonRoutineDeletions(entries: readonly SegmentActivity[]): number {
 /** @param earliestUpdateMinute the first minute in which an update may have begun the deletion */
 function summarizeMassDeletion(
   byMinute: ReadonlyMap<number, readonly SegmentActivity[]>,
-  first: number,
-  last: number,
+  firstMinute: number,
+  lastMinute: number,
   earliestUpdateMinute: number,
 ): MassDeletion {
   const listEntriesSince = (from: number) =>
-    inclusiveRange(from, last).flatMap((minute) => byMinute.get(minute) ?? []);
-  const deletions = listEntriesSince(first).filter(
+    inclusiveRange(from, lastMinute).flatMap((minute) => byMinute.get(minute) ?? []);
+  const deletions = listEntriesSince(firstMinute).filter(
     ({ kind, deleted }) => deleted > 0 && !isRoutinelyDeletedKind(kind),
   );
-  const revisions = [
+  const firstChangeRevisions = [
     ...deletions.map(({ firstDeletion }) => firstDeletion),
     ...listEntriesSince(earliestUpdateMinute).map(({ firstUpdate }) => firstUpdate),
   ].filter((revision) => revision !== undefined);
@@ -206,8 +211,8 @@ function summarizeMassDeletion(
     countsByNamespace.set(name, (countsByNamespace.get(name) ?? 0) + count);
   const namespaces = [...countsByNamespace].sort(([, a], [, b]) => b - a).map(([name]) => name);
   return {
-    since: new Date(first * MINUTE_MS),
-    until: new Date((last + 1) * MINUTE_MS),
+    since: new Date(firstMinute * MINUTE_MS),
+    until: new Date((lastMinute + 1) * MINUTE_MS),
     deleted: countNonRoutineDeletions(deletions),
     kinds: Object.fromEntries(
       Array.from(deletionsByKind, ([kind, entries]) => [kind, countNonRoutineDeletions(entries)]),
@@ -215,7 +220,10 @@ function summarizeMassDeletion(
     namespaces: namespaces.length === 0 ? undefined : namespaces.slice(0, MAX_NAMESPACES),
     revisionBefore: Math.max(
       1,
-      revisions.reduce((least, revision) => Math.min(least, revision), revisions[0] ?? 0) - 1,
+      firstChangeRevisions.reduce(
+        (least, revision) => Math.min(least, revision),
+        firstChangeRevisions[0] ?? 0,
+      ) - 1,
     ),
   };
 }

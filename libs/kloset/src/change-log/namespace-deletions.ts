@@ -5,8 +5,8 @@ import { type SegmentActivity } from './segment-schema.ts';
 /** The deletion of one namespace, from its first minute to its last one. */
 export interface NamespaceDeletion {
   readonly name: string;
-  readonly first: number;
-  last: number;
+  readonly firstMinute: number;
+  lastMinute: number;
 }
 
 /**
@@ -40,7 +40,7 @@ export function findNamespaceDeletions(
     entries.flatMap(({ namespaces = [] }) => namespaces.map(([name]) => name));
   const recordDeletionStart = (name: string, first: number): void => {
     if (unfinishedDeletions.has(name)) return;
-    namespaceDeletions.push({ name, first, last: first });
+    namespaceDeletions.push({ name, firstMinute: first, lastMinute: first });
     unfinishedDeletions.set(name, namespaceDeletions.at(-1)!);
   };
   for (const [minute, entries] of [...byMinute].sort(([a], [b]) => a - b)) {
@@ -58,9 +58,10 @@ export function findNamespaceDeletions(
     }
     for (const name of listNamespacesWithDeletions(entries)) {
       const deletion = unfinishedDeletions.get(name);
-      if (deletion !== undefined && minute - deletion.last <= MAX_PAUSE_MINUTES) deletion.last = minute;
+      if (deletion !== undefined && minute - deletion.lastMinute <= MAX_PAUSE_MINUTES)
+        deletion.lastMinute = minute;
     }
     for (const name of removedNames) unfinishedDeletions.delete(name);
   }
-  return namespaceDeletions.sort((a, b) => a.first - b.first);
+  return namespaceDeletions.sort((a, b) => a.firstMinute - b.firstMinute);
 }

@@ -9,7 +9,7 @@ import { readObject } from '../store/read-object.ts';
 import { findHeadersEnd, verifyAndListSegmentsUnlessRevoked } from './joined-segments.ts';
 import { type ListedSegment } from './list-change-log.ts';
 import { getObjectMagic, readHeaderBytes } from './segment-objects.ts';
-import { openSegmentHeader, SEGMENT_BYTES, splitSegmentObject, type StoredSegment } from './segment.ts';
+import { decryptSegmentHeader, SEGMENT_BYTES, splitSegmentObject, type StoredSegment } from './segment.ts';
 
 export interface ObjectHeaders {
   readonly object: ListedSegment;
@@ -85,7 +85,7 @@ export async function readObjectHeaders(
       return decodeHeaders(cachedBytes);
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;
-      await cache?.forget(cacheEntryName);
+      await cache?.evict(cacheEntryName);
     }
   }
   try {
@@ -114,7 +114,7 @@ function decodeSingleHeader(
     chunkAt: offset,
   } = splitSegmentObject(firstBytes, changeLogObjectName(cluster.id, id));
   const rows = { object: id, offset, size: size - offset - TRAILER_BYTES };
-  return [{ ...openSegmentHeader(cluster, { id, epoch, head }), arrived, rows }];
+  return [{ ...decryptSegmentHeader(cluster, { id, epoch, head }), arrived, rows }];
 }
 
 function decodeMergedHeaders(
@@ -126,7 +126,7 @@ function decodeMergedHeaders(
   return verifyAndListSegmentsUnlessRevoked(cluster, object, firstBytes)
     .filter((each) => availableEpochs.has(each.epoch))
     .map(({ arrived, offset, size, ...encryptedHeader }) => ({
-      ...openSegmentHeader(cluster, encryptedHeader),
+      ...decryptSegmentHeader(cluster, encryptedHeader),
       arrived,
       rows: { object: object.id, offset, size },
     }));

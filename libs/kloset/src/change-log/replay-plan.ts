@@ -60,16 +60,19 @@ function chainSegments(
   let reachedRevision = Math.max(1, base.revision);
   // An opaque snapshot has no rows to which changes could be added.
   if (base.encoding !== 'rows') return { segments: [], reached: reachedRevision, gapEnd: Infinity };
-  let crc = base.lastRowCrc;
+  let reachedRowCrc = base.lastRowCrc;
   const retraction = findFirstRetraction(retractions, reachedRevision);
-  const limit = Math.min(targetRevision, retraction?.reached ?? Infinity);
+  const revisionLimit = Math.min(targetRevision, retraction?.reached ?? Infinity);
   const sortedSegments = usableSegments.filter(({ to }) => to > reachedRevision);
   const continuesChain = ({ after, before }: SegmentOutline): boolean =>
-    after < reachedRevision || before === undefined || crc === undefined || before === crc;
+    after < reachedRevision ||
+    before === undefined ||
+    reachedRowCrc === undefined ||
+    before === reachedRowCrc;
   const segments: SegmentOutline[] = [];
   let overlappingSegments: SegmentOutline[] = [];
   let index = 0;
-  while (reachedRevision < limit) {
+  while (reachedRevision < revisionLimit) {
     while (index < sortedSegments.length && sortedSegments[index]!.after <= reachedRevision)
       overlappingSegments.push(sortedSegments[index++]!);
     overlappingSegments = overlappingSegments.filter(
@@ -81,7 +84,7 @@ function chainSegments(
       overlappingSegments.find(({ after }) => after === reachedRevision) ?? overlappingSegments[0];
     if (nextSegment === undefined) break;
     segments.push(nextSegment);
-    [reachedRevision, crc] = [nextSegment.to, nextSegment.lastCrc];
+    [reachedRevision, reachedRowCrc] = [nextSegment.to, nextSegment.lastCrc];
   }
   if (retraction !== undefined && reachedRevision >= retraction.reached) return { segments, ...retraction };
   return { segments, reached: reachedRevision, gapEnd: sortedSegments[index]?.after ?? Infinity };
@@ -89,11 +92,11 @@ function chainSegments(
 
 function findFirstRetraction(
   candidates: readonly SegmentOutline[],
-  start: number,
+  baseRevision: number,
 ): Omit<ReplayPlan, 'segments'> | undefined {
   const laterRetractions = candidates.flatMap(({ id, missed }) =>
-    missed !== undefined && missed[1] - 1 > start
-      ? [{ reached: Math.max(missed[0], start), gapEnd: missed[1] - 1, retractedBy: id }]
+    missed !== undefined && missed[1] - 1 > baseRevision
+      ? [{ reached: Math.max(missed[0], baseRevision), gapEnd: missed[1] - 1, retractedBy: id }]
       : [],
   );
   return laterRetractions.sort((a, b) => a.reached - b.reached)[0];

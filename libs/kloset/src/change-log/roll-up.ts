@@ -50,7 +50,7 @@ export function canAppendToRollUp(
 }
 
 /** @param segments in order. Each one has passed {@link canAppendToRollUp}. */
-export function rollUp(segments: readonly SegmentContent[]): SegmentContent {
+export function buildRollUp(segments: readonly SegmentContent[]): SegmentContent {
   if (segments.length === 1) return segments[0]!;
   const headers = segments.map(({ description }) => description);
   const lastHeader = headers.at(-1)!;

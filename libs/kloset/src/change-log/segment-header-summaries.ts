@@ -117,6 +117,6 @@ export async function readSegmentOutlines(
  * @returns milliseconds since 1970
  */
 export function findChangeLogRetentionStart(snapshotTimes: readonly Date[], windowStart: number): number {
-  const base = snapshotTimes.findLast((time) => +time <= windowStart);
-  return base === undefined ? windowStart : +base - SKEW_MS;
+  const baseSnapshotTime = snapshotTimes.findLast((time) => +time <= windowStart);
+  return baseSnapshotTime === undefined ? windowStart : +baseSnapshotTime - SKEW_MS;
 }

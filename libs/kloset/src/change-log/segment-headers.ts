@@ -11,7 +11,7 @@ import {
   parseIdTime,
 } from '../format/object-names.ts';
 import { listIds } from '../store/list-ids.ts';
-import { readOnce } from '../store/read-memo.ts';
+import { readThroughMemo } from '../store/read-memo.ts';
 import { type HeaderIndex, readIndexesSince } from './header-index.ts';
 import { createHeaderReader, HEADER_READS_AT_ONCE, type ReadHeaders } from './header-reader.ts';
 import {
@@ -68,15 +68,20 @@ export async function* readSegmentHeadersByHour(
     series.length > 0 ? readCorruptDigests(cluster, signal) : new Set<string>(),
   ]);
   const newestIds = new Set(listedObjects.slice(-NEWEST_OBJECTS_READ).map(({ id }) => id));
-  const source = {
+  const headerSource = {
     readHeaders: createHeaderReader(cluster, indexes, signal, newestIds),
     series,
     corrupt: corruptDigests,
   };
   const objectsByHour = Map.groupBy(listedObjects, ({ id }) => getIdHourPrefix(id));
-  const readHour = async (objects: readonly ListedSegment[]) => {
+  const readHourHeadersCached = async (objects: readonly ListedSegment[]) => {
     const loadHourHeaders = async () => {
-      const { found: foundHeaders, skipped } = await readHeadersOfHour(cluster, objects, source, signal);
+      const { found: foundHeaders, skipped } = await readHeadersOfHour(
+        cluster,
+        objects,
+        headerSource,
+        signal,
+      );
       return { headers: sortUniqueById(foundHeaders.flatMap((each) => each.headers)), skipped };
     };
     if (indexes.length === 0 || corruptDigests.size > 0 || objects.some(({ id }) => newestIds.has(id)))
@@ -84,11 +89,11 @@ export async function* readSegmentHeadersByHour(
     // Cache each hour's result, because a restore iterates over a week of headers several times. An hour with skipped
     // objects is read again each time.
     const key = `hour ${cluster.id} ${objects.map(({ id, size, modified }) => `${id} ${size} ${+modified}`).join()}`;
-    const result = await readOnce(cluster.store, key, loadHourHeaders);
+    const result = await readThroughMemo(cluster.store, key, loadHourHeaders);
     if (result.skipped.length > 0) cluster.store.memo?.results.delete(key);
     return result;
   };
-  for await (const { result } of mapInOrder(objectsByHour.values(), HOURS_AT_ONCE, readHour)) {
+  for await (const { result } of mapInOrder(objectsByHour.values(), HOURS_AT_ONCE, readHourHeadersCached)) {
     result.skipped.forEach(onSkipped);
     const firstIndex = result.headers.findIndex(({ id }) => parseIdTime(id) >= since);
     if (firstIndex !== -1) yield result.headers.slice(firstIndex);
@@ -109,7 +114,7 @@ export async function readHeadersByObject(
   indexes: readonly HeaderIndex[],
   signal: AbortSignal | undefined,
 ): Promise<ObjectHeaders[]> {
-  const source = {
+  const headerSource = {
     readHeaders: createHeaderReader(cluster, indexes, signal),
     series: [],
     corrupt: new Set<string>(),
@@ -119,7 +124,7 @@ export async function readHeadersByObject(
     const { found: foundHeaders, skipped: skippedObjects } = await readHeadersOfHour(
       cluster,
       objectsOfHour,
-      source,
+      headerSource,
       signal,
     );
     // Leave out objects from an epoch that this key lacks. The key cannot read their segments, and must not hide those
@@ -140,7 +145,7 @@ async function readCorruptDigests(
 ): Promise<ReadonlySet<string>> {
   const { store } = cluster;
   const prefix = damageNoteName(cluster.id, '');
-  const notedDigests = await readOnce(store, prefix, async () =>
+  const notedDigests = await readThroughMemo(store, prefix, async () =>
     readDamagedDigests(cluster, await listIds(store, prefix, signal), () => undefined),
   );
   return new Set([...notedDigests, ...(store.memo?.corruptDigests ?? [])]);
@@ -150,7 +155,7 @@ async function readCorruptDigests(
 async function readHeadersOfHour(
   cluster: Cluster,
   objects: readonly ListedSegment[],
-  source: HeaderSource,
+  headerSource: HeaderSource,
   signal: AbortSignal | undefined,
   isRetryAfterRelisting = false,
 ): Promise<{ readonly found: readonly ObjectHeaders[]; readonly skipped: readonly SkippedObject[] }> {
@@ -160,7 +165,7 @@ async function readHeadersOfHour(
     void skippedObjects.push({ ...object, id: getSegmentId(object.id), reason });
   const readValidHeaders = async (object: ListedSegment): Promise<readonly ObjectHeaders[]> => {
     try {
-      const allHeaders = await source.readHeaders(object);
+      const allHeaders = await headerSource.readHeaders(object);
       const headers = allHeaders.headers.filter((head) => arrivedBeforeRevocation(cluster, head));
       if (headers.length < allHeaders.headers.length) skipObject(object, 'revoked-key');
       return [{ ...allHeaders, headers }];
@@ -173,35 +178,37 @@ async function readHeadersOfHour(
   };
   const readValidHeadersOfObjects = async (batch: readonly ListedSegment[]) =>
     (await mapConcurrently(batch, HEADER_READS_AT_ONCE, readValidHeaders)).flat();
-  const joinedHeaders = await readValidHeadersOfObjects(objects.filter(({ id }) => isMergedObjectId(id)));
-  const joinedIds = new Set(joinedHeaders.flatMap(({ headers }) => headers.map(({ id }) => id)));
+  const mergedObjectHeaders = await readValidHeadersOfObjects(
+    objects.filter(({ id }) => isMergedObjectId(id)),
+  );
+  const mergedSegmentIds = new Set(mergedObjectHeaders.flatMap(({ headers }) => headers.map(({ id }) => id)));
   const isUnmergedSegment = ({ id }: ListedSegment): boolean =>
-    !isMergedObjectId(id) && !joinedIds.has(getSegmentId(id));
-  const singleHeaders = await readValidHeadersOfObjects(objects.filter(isUnmergedSegment));
+    !isMergedObjectId(id) && !mergedSegmentIds.has(getSegmentId(id));
+  const unmergedObjectHeaders = await readValidHeadersOfObjects(objects.filter(isUnmergedSegment));
   // A prune has merged some objects since they were listed.
   if (missingCount > 0 && !isRetryAfterRelisting) {
     const currentObjects = [
       ...(await listObjectsOfHour(cluster, objects[0]!.id, signal)),
       ...objects.filter(({ id }) => isRecentSegmentId(id)),
     ];
-    return readHeadersOfHour(cluster, currentObjects, source, signal, true);
+    return readHeadersOfHour(cluster, currentObjects, headerSource, signal, true);
   }
   const segmentsWithCorruptRows =
-    source.corrupt.size === 0
+    headerSource.corrupt.size === 0
       ? []
-      : [...joinedHeaders, ...singleHeaders].flatMap(({ headers }) =>
-          headers.filter(({ digest }) => source.corrupt.has(digest)),
+      : [...mergedObjectHeaders, ...unmergedObjectHeaders].flatMap(({ headers }) =>
+          headers.filter(({ digest }) => headerSource.corrupt.has(digest)),
         );
   const rolledUpSegments = await listSegmentsReplacedByRollUps(
     cluster,
     [...skippedObjects.filter(isUnmergedSegment), ...segmentsWithCorruptRows],
     signal,
-    source.series,
+    headerSource.series,
   );
   return {
     found: [
-      ...joinedHeaders,
-      ...singleHeaders,
+      ...mergedObjectHeaders,
+      ...unmergedObjectHeaders,
       ...(await readValidHeadersOfObjects(rolledUpSegments.filter(isUnmergedSegment))),
     ],
     skipped: skippedObjects,

@@ -12,7 +12,7 @@ import { decodeHeader, HEADER_BYTES, type Magic } from '../objects/header.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { findHeaderEnd, SEGMENT_BYTES } from './segment.ts';
-import { findHeadersEnd, listJoinedSegments } from './joined-segments.ts';
+import { findHeadersEnd, listUnverifiedMergedSegments } from './joined-segments.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
 import { type ListedSegment, listSegmentObjects } from './list-change-log.ts';
 import { findMemoizedObject, readObjectIntoMemo } from '../store/read-memo.ts';
@@ -62,15 +62,15 @@ export async function listSegmentsInObject(
 ): Promise<readonly ListedSegment[]> {
   if (!isMergedObjectId(object.id)) return [{ ...object, id: getSegmentId(object.id) }];
   const name = changeLogObjectName(cluster.id, object.id);
-  const readJoinedSegments = async (): Promise<readonly ListedSegment[]> =>
-    listJoinedSegments(await readHeaderBytes(cluster, object, signal), name).map(
+  const readMergedSegments = async (): Promise<readonly ListedSegment[]> =>
+    listUnverifiedMergedSegments(await readHeaderBytes(cluster, object, signal), name).map(
       ({ id, arrived, head, size }) => ({
         id,
         modified: arrived,
         size: HEADER_BYTES + 4 + head.length + size + TRAILER_BYTES,
       }),
     );
-  return (await ignoreObjectError(readJoinedSegments(), signal)) ?? [];
+  return (await ignoreObjectError(readMergedSegments(), signal)) ?? [];
 }
 
 /** Reads the first bytes of an object, including all headers. */
@@ -94,10 +94,12 @@ export async function readHeaderBytes(
     0,
     FIRST_BYTES[isMergedObjectId(id) ? 'joined' : isRecentSegmentId(id) ? 'recent' : 'single'],
   );
-  const end = isMergedObjectId(id) ? findHeadersEnd(firstBytes, name) : findHeaderEnd(firstBytes, name);
-  if (end <= firstBytes.length || firstBytes.length === maxBytes) return firstBytes;
-  return withMemoryBudget(store.storage.url, end, async () =>
-    Buffer.concat([firstBytes, await readRange(firstBytes.length, end)]),
+  const headersEndOffset = isMergedObjectId(id)
+    ? findHeadersEnd(firstBytes, name)
+    : findHeaderEnd(firstBytes, name);
+  if (headersEndOffset <= firstBytes.length || firstBytes.length === maxBytes) return firstBytes;
+  return withMemoryBudget(store.storage.url, headersEndOffset, async () =>
+    Buffer.concat([firstBytes, await readRange(firstBytes.length, headersEndOffset)]),
   );
 }
 
@@ -106,7 +108,7 @@ export async function readHeaderBytes(
  *
  * @throws `object.missing`, `object.rotten`, `object.malformed`, `store.newer-format`
  */
-export function readEncryptedSegment(
+export function readEncryptedChangeLogObject(
   { store, id: cluster }: Pick<Cluster, 'store' | 'id'>,
   id: string,
 ): Promise<Buffer> {

@@ -9,11 +9,11 @@ import {
   type StoredSegment,
   SEGMENT_BYTES,
   decodeAndVerifySegment,
-  openSegmentHeader,
+  decryptSegmentHeader,
   requireChunkMatchesHeader,
 } from './segment.ts';
 import { readHeadersOfObject } from './object-headers.ts';
-import { verifyAndListJoinedSegments } from './joined-segments.ts';
+import { verifyAndListMergedSegments } from './joined-segments.ts';
 import { findRecentSegment, listObjectsOfHour } from './list-change-log.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
 import { readObjectIntoMemo } from '../store/read-memo.ts';
@@ -54,7 +54,8 @@ export async function* readChunksOfSegments<Head extends Omit<StoredSegment, 'ti
   headers: readonly Head[],
   signal?: AbortSignal,
 ): AsyncGenerator<{ readonly head: Head; readonly chunk: Uint8Array | undefined }> {
-  const readChunksOfGroup = (run: readonly Head[]) => readAdjacentChunks(cluster, run, signal);
+  const readChunksOfGroup = (adjacentSegments: readonly Head[]) =>
+    readAdjacentChunks(cluster, adjacentSegments, signal);
   for await (const { item, result } of mapInOrder(
     groupSegmentsWithAdjacentChunks(headers),
     RUNS_AT_ONCE,
@@ -66,40 +67,41 @@ export async function* readChunksOfSegments<Head extends Omit<StoredSegment, 'ti
 function groupSegmentsWithAdjacentChunks<Head extends Pick<StoredSegment, 'rows'>>(
   headers: readonly Head[],
 ): readonly (readonly Head[])[] {
-  const runs: Head[][] = [];
+  const groups: Head[][] = [];
   let bytes = 0;
   for (const header of headers) {
     const { object, offset, size } = header.rows;
-    const previousRows = runs.at(-1)?.at(-1)?.rows;
+    const previousChunkLocation = groups.at(-1)?.at(-1)?.rows;
     bytes += size;
     const isAdjacentToPrevious =
-      previousRows?.object === object && previousRows.offset + previousRows.size === offset;
-    if (isAdjacentToPrevious && bytes <= TOGETHER_BYTES) runs.at(-1)!.push(header);
+      previousChunkLocation?.object === object &&
+      previousChunkLocation.offset + previousChunkLocation.size === offset;
+    if (isAdjacentToPrevious && bytes <= TOGETHER_BYTES) groups.at(-1)!.push(header);
     else {
-      runs.push([header]);
+      groups.push([header]);
       bytes = size;
     }
   }
-  return runs;
+  return groups;
 }
 
 async function readAdjacentChunks(
   cluster: Cluster,
-  run: readonly Omit<StoredSegment, 'times'>[],
+  adjacentSegments: readonly Omit<StoredSegment, 'times'>[],
   signal: AbortSignal | undefined,
 ): Promise<readonly (Uint8Array | undefined)[]> {
-  const [{ object, offset }] = run.map(({ rows }) => rows) as [StoredSegment['rows']];
-  const length = run.reduce((sum, { rows }) => sum + rows.size, 0);
+  const [{ object, offset }] = adjacentSegments.map(({ rows }) => rows) as [StoredSegment['rows']];
+  const length = adjacentSegments.reduce((sum, { rows }) => sum + rows.size, 0);
   const name = changeLogObjectName(cluster.id, object);
   const { storage } = cluster.store;
   const combinedBytes =
-    run.length === 1
+    adjacentSegments.length === 1
       ? undefined
       : await ignoreObjectError(
           withMemoryBudget(storage.url, length, () => storage.get(name, { offset, length }, { signal })),
           signal,
         );
-  return mapConcurrently(run, READS_AT_ONCE, async (header) => {
+  return mapConcurrently(adjacentSegments, READS_AT_ONCE, async (header) => {
     const start = header.rows.offset - offset;
     const chunk = combinedBytes?.subarray(start, start + header.rows.size);
     if (chunk !== undefined && hash('sha256', chunk, 'hex') === header.digest) return chunk;
@@ -151,15 +153,15 @@ export async function readSegment(cluster: Cluster, id: string, signal?: AbortSi
     return await readObject(cluster.store, name, SEGMENT_BYTES, openSegmentBytes, signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
-    const joinedSegment = await ignoreObjectError(readSegmentFromJoinedObject(cluster, id, signal), signal);
-    if (joinedSegment !== undefined) return joinedSegment;
+    const mergedSegment = await ignoreObjectError(readSegmentFromMergedObject(cluster, id, signal), signal);
+    if (mergedSegment !== undefined) return mergedSegment;
     const recentSegment = await ignoreObjectError(findRecentSegment(cluster, id, signal), signal);
     if (recentSegment === undefined) throw error;
     return readSegment(cluster, recentSegment.id, signal);
   }
 }
 
-async function readSegmentFromJoinedObject(
+async function readSegmentFromMergedObject(
   cluster: Cluster,
   id: string,
   signal: AbortSignal | undefined,
@@ -187,11 +189,11 @@ export function decodeAndVerifySegments(cluster: Cluster, id: string, bytes: Uin
   if (!isMergedObjectId(id)) return [decodeAndVerifySegment(cluster, id, bytes)];
   const name = changeLogObjectName(cluster.id, id);
   verifyAndStripChecksumTrailer(bytes, name);
-  return verifyAndListJoinedSegments(cluster, id, bytes).segments.map(
+  return verifyAndListMergedSegments(cluster, id, bytes).segments.map(
     ({ offset, size, ...encryptedHeader }) => {
       const chunk = bytes.subarray(offset, offset + size);
       return {
-        ...requireChunkMatchesHeader(openSegmentHeader(cluster, encryptedHeader), chunk, name),
+        ...requireChunkMatchesHeader(decryptSegmentHeader(cluster, encryptedHeader), chunk, name),
         chunk,
       };
     },

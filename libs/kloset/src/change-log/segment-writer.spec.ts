@@ -79,7 +79,7 @@ class Follower {
   async put(count: number): Promise<void> {
     for (let index = 0; index < count; index++) {
       await this.putNext();
-      await this.writer.settle();
+      await this.writer.waitForBackgroundUploads();
     }
   }
 }
@@ -199,7 +199,7 @@ describe('roll-ups', () => {
     for (let index = 0; index < 5; index++) await follower.putNext();
     expect(await readSpans()).toBe('1-2 2-3 3-4 4-5 5-6');
     upload.resolve(undefined);
-    await follower.writer.settle();
+    await follower.writer.waitForBackgroundUploads();
     expect(await readSpans()).toBe('1-4 4-5 5-6');
   });
 

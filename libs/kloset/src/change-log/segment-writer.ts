@@ -15,7 +15,7 @@ import {
   rollUpId,
 } from '../format/change-log-names.ts';
 import { newTimestampedId, getSegmentId, parseIdTime } from '../format/object-names.ts';
-import { canAppendToRollUp, rollUp, type SegmentContent } from './roll-up.ts';
+import { canAppendToRollUp, buildRollUp, type SegmentContent } from './roll-up.ts';
 import { type SegmentDescription } from './segment-schema.ts';
 import { putSegment } from './segment.ts';
 import { indexNewPeriods, SHORTEST_INDEX_MS } from './update-header-indexes.ts';
@@ -43,17 +43,17 @@ export interface SegmentWriterOptions {
 }
 
 interface OpenBatch extends Batch {
-  readonly members: (SegmentContent & { readonly id: string })[];
+  readonly segments: (SegmentContent & { readonly id: string })[];
 }
 
 export class SegmentWriter {
   readonly #options: SegmentWriterOptions;
-  readonly #background = new Set<Promise<void>>();
+  readonly #backgroundUploads = new Set<Promise<void>>();
 
   #batch: OpenBatch | undefined;
   #isMemoryShort = false;
   #nextIndexAtMs: number | undefined;
-  readonly #failing = new Set<string>();
+  readonly #failingSubjects = new Set<string>();
 
   constructor(options: SegmentWriterOptions) {
     this.#options = options;
@@ -78,29 +78,30 @@ export class SegmentWriter {
       openBatch !== undefined &&
       isWithinSeriesPeriod(openBatch.series, receivedAt) &&
       openBatch.number + 1 < MAX_BATCHES;
-    const fullBatch =
+    const batchToRollUp =
       fitsCurrentSeries && this.#canAppendToBatch(openBatch, content, receivedAt) ? undefined : openBatch;
     const batch: OpenBatch = !fitsCurrentSeries
-      ? { series: newTimestampedId(receivedAt), number: 0, members: [] }
-      : fullBatch === undefined
+      ? { series: newTimestampedId(receivedAt), number: 0, segments: [] }
+      : batchToRollUp === undefined
         ? openBatch
-        : { series: openBatch.series, number: openBatch.number + 1, members: [] };
-    const fullBatchRollUpId = fullBatch && buildRollUpId(fullBatch, !fitsCurrentSeries);
+        : { series: openBatch.series, number: openBatch.number + 1, segments: [] };
+    const fullBatchRollUpId = batchToRollUp && buildRollUpId(batchToRollUp, !fitsCurrentSeries);
     // A new batch names the previous batch's roll-up as its predecessor, because a prune deletes the recent segments
     // that the roll-up replaces.
     const description =
-      fullBatch !== undefined && isLastSegmentOfBatch(fullBatch, content.description.previous)
+      batchToRollUp !== undefined && isLastSegmentOfBatch(batchToRollUp, content.description.previous)
         ? { ...content.description, previous: fullBatchRollUpId }
         : content.description;
     const id = batchPrefix(batch) + newTimestampedId(receivedAt);
     this.#batch = undefined;
     try {
       await putSegment(cluster, description, content.rows, receivedAt, id);
-      batch.members.push({ id, description, rows: content.rows });
+      batch.segments.push({ id, description, rows: content.rows });
       this.#batch = batch;
     } finally {
       this.#isMemoryShort = this.#options.holdMemory?.(countBatchRowBytes(this.#batch)) === true;
-      if (fullBatch !== undefined) this.#putRollUp(cluster, fullBatch, fullBatchRollUpId!);
+      if (batchToRollUp !== undefined)
+        this.#putRollUpInBackground(cluster, batchToRollUp, fullBatchRollUpId!);
     }
     this.#options.onPut?.(cluster, id, description);
     return getSegmentId(id);
@@ -108,33 +109,34 @@ export class SegmentWriter {
 
   /** Stores the last roll-up, and waits for the uploads in the background. */
   async close(cluster: Cluster): Promise<void> {
-    if (this.#batch !== undefined) this.#putRollUp(cluster, this.#batch, buildRollUpId(this.#batch, true));
+    if (this.#batch !== undefined)
+      this.#putRollUpInBackground(cluster, this.#batch, buildRollUpId(this.#batch, true));
     this.#batch = undefined;
-    await this.settle();
+    await this.waitForBackgroundUploads();
   }
 
   /** Waits for the uploads in the background. */
-  async settle(): Promise<void> {
-    while (this.#background.size > 0) await Promise.all(this.#background);
+  async waitForBackgroundUploads(): Promise<void> {
+    while (this.#backgroundUploads.size > 0) await Promise.all(this.#backgroundUploads);
   }
 
   #canAppendToBatch(batch: OpenBatch, { description, rows }: SegmentContent, receivedAt: Date): boolean {
-    const { members } = batch;
+    const { segments } = batch;
     return (
       !this.#isMemoryShort &&
-      Math.abs(+receivedAt - +parseIdTime(members[0]!.id)) < BATCH_MS &&
+      Math.abs(+receivedAt - +parseIdTime(segments[0]!.id)) < BATCH_MS &&
       countBatchRowBytes(batch) + rows.bytes.length <= BATCH_BYTES &&
       isLastSegmentOfBatch(batch, description.previous) &&
       canAppendToRollUp(
-        members.map((each) => each.description),
+        segments.map((each) => each.description),
         description,
       )
     );
   }
 
-  #putRollUp(cluster: Cluster, { members }: OpenBatch, id: string): void {
+  #putRollUpInBackground(cluster: Cluster, { segments }: OpenBatch, id: string): void {
     this.#runInBackground('a roll-up of the change log', async () => {
-      const { description, rows } = rollUp(members);
+      const { description, rows } = buildRollUp(segments);
       await putSegment(cluster, description, rows, parseIdTime(id), id);
       this.#options.onPut?.(cluster, id);
       this.#writeHeaderIndexIfDue(cluster, id);
@@ -145,10 +147,13 @@ export class SegmentWriter {
   #writeHeaderIndexIfDue(cluster: Cluster, id: string): void {
     const { limitConcurrency, signal = new AbortController().signal } = this.#options;
     const timeMs = +parseIdTime(id);
-    const endOfPeriod = (ms: number): number => ms - (ms % SHORTEST_INDEX_MS) + SHORTEST_INDEX_MS;
+    const getIndexPeriodEndMs = (ms: number): number => ms - (ms % SHORTEST_INDEX_MS) + SHORTEST_INDEX_MS;
     // If the clock has been set back, the next index is due earlier than planned.
-    const dueAtMs = Math.min(this.#nextIndexAtMs ?? Infinity, endOfPeriod(timeMs + FIRST_INDEX_AFTER_MS));
-    this.#nextIndexAtMs = timeMs < dueAtMs ? dueAtMs : endOfPeriod(timeMs);
+    const dueAtMs = Math.min(
+      this.#nextIndexAtMs ?? Infinity,
+      getIndexPeriodEndMs(timeMs + FIRST_INDEX_AFTER_MS),
+    );
+    this.#nextIndexAtMs = timeMs < dueAtMs ? dueAtMs : getIndexPeriodEndMs(timeMs);
     if (timeMs < dueAtMs || signal.aborted) return;
     const updateIndexes = async (): Promise<void> =>
       indexNewPeriods(cluster, Math.min(timeMs, +(await cluster.store.storage.now())), signal);
@@ -162,31 +167,31 @@ export class SegmentWriter {
   #runInBackground(subject: string, work: () => Promise<void>): void {
     const backgroundTask = work()
       .then(
-        () => void this.#failing.delete(subject),
+        () => void this.#failingSubjects.delete(subject),
         (error: unknown) => {
-          if (!this.#failing.has(subject))
+          if (!this.#failingSubjects.has(subject))
             this.#options.warn?.(
               `${subject} could not be stored. No change is lost, but restores may be slower until the next prune: ${describeError(error)}`,
             );
-          this.#failing.add(subject);
+          this.#failingSubjects.add(subject);
         },
       )
-      .finally(() => this.#background.delete(backgroundTask));
-    this.#background.add(backgroundTask);
+      .finally(() => this.#backgroundUploads.delete(backgroundTask));
+    this.#backgroundUploads.add(backgroundTask);
   }
 }
 
 /** Like every segment, a roll-up has the time of its last revision. */
-function buildRollUpId({ members }: OpenBatch, isLast: boolean): string {
+function buildRollUpId({ segments }: OpenBatch, isLastInSeries: boolean): string {
   const timeSourceSegment =
-    members.findLast(({ description: { after, to } }) => to > after) ?? members.at(-1)!;
-  return rollUpId(timeSourceSegment.id, isLast);
+    segments.findLast(({ description: { after, to } }) => to > after) ?? segments.at(-1)!;
+  return rollUpId(timeSourceSegment.id, isLastInSeries);
 }
 
-function isLastSegmentOfBatch({ members }: OpenBatch, segment: string | undefined): boolean {
-  return getSegmentId(members.at(-1)!.id) === segment;
+function isLastSegmentOfBatch({ segments }: OpenBatch, segment: string | undefined): boolean {
+  return getSegmentId(segments.at(-1)!.id) === segment;
 }
 
 function countBatchRowBytes(batch: OpenBatch | undefined): number {
-  return batch?.members.reduce((sum, { rows }) => sum + rows.bytes.length, 0) ?? 0;
+  return batch?.segments.reduce((sum, { rows }) => sum + rows.bytes.length, 0) ?? 0;
 }

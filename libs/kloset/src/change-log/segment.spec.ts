@@ -37,8 +37,8 @@ describe('a change-log segment', () => {
     expect(found).toMatchObject({ ...segment, id, epoch: 1 });
     const place = { store: test.ring.store, cluster: cluster.id };
     const chunk = openChunk(found.chunk, (epoch) => test.ring.dataPrivateKey(epoch), place, 'the chunk');
-    const rows = decodeRowsPayload(chunk.index(), chunk.values());
-    expect(Array.from({ length: rows.count }, (_, row) => rows.main(row)).sort()).toEqual(
+    const rows = decodeRowsPayload(chunk.decryptIndex(), chunk.decryptValues());
+    expect(Array.from({ length: rows.count }, (_, row) => rows.mainRevision(row)).sort()).toEqual(
       sampleRows(101, 10).map(({ main }) => main),
     );
     expect((await listClusterObjects(cluster)).bytes).toBe(0);

@@ -80,11 +80,11 @@ export async function putSegment(
   const firstRowOfLastRevision = findFirstRowOfRevision(rows, description.to);
   const rowCrcsByRevision = listRowChecksums(rows);
   const multiRowRevisions = rowCrcsByRevision.filter((each) => each.length > 2);
-  const fields: z.infer<typeof headerSchema> = {
+  const headerFields: z.infer<typeof headerSchema> = {
     format: 1,
     // When a segment is copied, the caller passes its whole header. Parsing keeps only the fields of the description.
     ...descriptionSchema.parse(description),
-    last: firstRowOfLastRevision && hashOfRow(ring.idKey(cluster, epoch), firstRowOfLastRevision),
+    last: firstRowOfLastRevision && hashOfRow(ring.rowHashKey(cluster, epoch), firstRowOfLastRevision),
     lastCrc: firstRowOfLastRevision && crc32c(firstRowOfLastRevision),
     rowCrcs: encodeFirstRowCrcs(description, rowCrcsByRevision),
     crc: crc32c(rows.bytes),
@@ -97,13 +97,18 @@ export async function putSegment(
       key: ring.metadataKey(cluster, epoch),
       context: buildEncryptionContext(ring.store, cluster, id, epoch),
     },
-    compressWithSizePrefix([Buffer.from(JSON.stringify(fields))]),
+    compressWithSizePrefix([Buffer.from(JSON.stringify(headerFields))]),
   );
-  const size = Buffer.alloc(4);
-  size.writeUInt32LE(encryptedHeader.length);
+  const headerLengthField = Buffer.alloc(4);
+  headerLengthField.writeUInt32LE(encryptedHeader.length);
   // A segment is kept for only about a week, so it never goes to a cold storage class.
-  const object = appendChecksumTrailer([encodeHeader('KLF', epoch), size, encryptedHeader, chunk]);
-  await store.storage.put(changeLogObjectName(cluster, id), object);
+  const objectParts = appendChecksumTrailer([
+    encodeHeader('KLF', epoch),
+    headerLengthField,
+    encryptedHeader,
+    chunk,
+  ]);
+  await store.storage.put(changeLogObjectName(cluster, id), objectParts);
   return id;
 }
 
@@ -197,8 +202,8 @@ interface SegmentParts {
 export function splitSegmentObject(firstBytes: Uint8Array, name: string): SegmentParts {
   const epoch = decodeHeader('KLF', firstBytes, name);
   const reader = new ByteReader(firstBytes.subarray(HEADER_BYTES), name);
-  const head = reader.raw(reader.u32());
-  return { epoch, head, chunkAt: HEADER_BYTES + reader.position };
+  const encryptedHeader = reader.readBytes(reader.u32());
+  return { epoch, head: encryptedHeader, chunkAt: HEADER_BYTES + reader.position };
 }
 
 /** Returns the offset at which the header ends. @throws `object.malformed`, `store.newer-format` */
@@ -214,7 +219,7 @@ export function decodeAndVerifySegment(cluster: Cluster, id: string, bytes: Uint
   const { epoch, head, chunkAt } = splitSegmentObject(body, name);
   const chunk = body.subarray(chunkAt);
   return {
-    ...requireChunkMatchesHeader(openSegmentHeader(cluster, { id, epoch, head }), chunk, name),
+    ...requireChunkMatchesHeader(decryptSegmentHeader(cluster, { id, epoch, head }), chunk, name),
     chunk,
   };
 }
@@ -233,7 +238,7 @@ export function requireChunkMatchesHeader<Head extends Pick<SegmentHeader, 'dige
 }
 
 /** @throws `object.malformed`, `seal.does-not-open`, `key.epoch` */
-export function openSegmentHeader(
+export function decryptSegmentHeader(
   { ring, id: cluster }: Cluster,
   { id, epoch, head }: Pick<SegmentParts, 'epoch' | 'head'> & Pick<SegmentHeader, 'id'>,
 ): SegmentHeader {

@@ -46,29 +46,29 @@ class PieceList {
    * For each snapshot or segment in `pieces`, the highest revision up to that position. The search for overlapping
    * pieces uses it to stop early.
    */
-  readonly #highest: number[] = [];
+  readonly #runningMaxRevisions: number[] = [];
 
   add(piece: HistoryPiece): this {
     this.pieces.push(piece);
-    this.#highest.push(Math.max(getLastRevision(piece), this.#highest.at(-1) ?? 0));
+    this.#runningMaxRevisions.push(Math.max(getLastRevision(piece), this.#runningMaxRevisions.at(-1) ?? 0));
     return this;
   }
 
   /** Returns the pieces that reach a revision. On an idle cluster many pieces end at that revision, and only the last of them is returned. */
-  findReaching(revision: number): HistoryPiece[] {
+  findPiecesReachingRevision(revision: number): HistoryPiece[] {
     const matchingPieces: HistoryPiece[] = [];
-    for (let index = this.pieces.length - 1; (this.#highest[index] ?? -1) >= revision; index--) {
+    for (let index = this.pieces.length - 1; (this.#runningMaxRevisions[index] ?? -1) >= revision; index--) {
       const piece = this.pieces[index]!;
       if (getLastRevision(piece) >= revision) matchingPieces.push(piece);
-      if (this.#highest[index] === revision && listCheckpoints(piece).has(revision)) break;
+      if (this.#runningMaxRevisions[index] === revision && listCheckpoints(piece).has(revision)) break;
     }
     return matchingPieces;
   }
 
   /** Removes the pieces that match, and returns them. */
-  extract(matches: (piece: HistoryPiece) => boolean): HistoryPiece[] {
+  removeMatching(matches: (piece: HistoryPiece) => boolean): HistoryPiece[] {
     const allPieces = this.pieces.splice(0);
-    this.#highest.length = 0;
+    this.#runningMaxRevisions.length = 0;
     for (const piece of allPieces) if (!matches(piece)) this.add(piece);
     return allPieces.filter(matches);
   }
@@ -91,19 +91,21 @@ export async function splitTimelineIntoBranches(
     historySegments.flatMap(({ after, to, before }) => (to > after ? `${after} ${before}` : [])),
   );
   const childlessSiblingSnapshots = findChildlessSiblingSnapshots(snapshots);
-  const findConflicts = async (list: PieceList, piece: HistoryPiece): Promise<HistoryPiece[]> => {
+  const findConflicts = async (branchPieces: PieceList, piece: HistoryPiece): Promise<HistoryPiece[]> => {
     const linkedRevision = isSegment(piece)
       ? piece.after
       : (piece.etcd.linkedRevision ?? piece.compactRevision);
-    const earlierPieces = list.findReaching(
+    const earlierPieces = branchPieces.findPiecesReachingRevision(
       isSegment(piece) ? linkedRevision : Math.max(linkedRevision, piece.compactRevision),
     );
     const uncomparedSnapshots = isSegment(piece)
       ? []
       : [...childlessSiblingSnapshots].filter(
-          (each) => each.revision <= piece.revision && list.pieces.includes(each),
+          (each) => each.revision <= piece.revision && branchPieces.pieces.includes(each),
         );
-    const conflicts = [...earlierPieces, ...uncomparedSnapshots].filter((each) => contradicts(each, piece));
+    const conflicts = [...earlierPieces, ...uncomparedSnapshots].filter((each) =>
+      haveConflictingHistories(each, piece),
+    );
     if (conflicts.length > 0) return conflicts;
     // Compare a segment from version 0.2 with the earlier snapshots here, because that version's follower did not
     // compare etcd with snapshots taken while it was disconnected.
@@ -136,12 +138,15 @@ export async function splitTimelineIntoBranches(
   // Check each candidate branch for conflicts too. Its snapshots and segments are ordered by a lower bound of their
   // time, so the last one may not have the highest revision.
   const findBranchContinuedByPiece = async (
-    older: readonly PieceList[],
+    olderBranches: readonly PieceList[],
     piece: HistoryPiece,
   ): Promise<PieceList | undefined> => {
-    for (const list of older.toReversed())
-      if (isBranchContinuedByPiece(list, piece) && (await findConflicts(list, piece)).length === 0)
-        return list;
+    for (const branchPieces of olderBranches.toReversed())
+      if (
+        isBranchContinuedByPiece(branchPieces, piece) &&
+        (await findConflicts(branchPieces, piece)).length === 0
+      )
+        return branchPieces;
     return undefined;
   };
 
@@ -157,18 +162,18 @@ export async function splitTimelineIntoBranches(
     else {
       // `conflicts` may be incomplete: if two followers stored the same revisions, the search for conflicts stops at
       // the first copy.
-      const undonePieces = currentBranch.extract(
+      const undonePieces = currentBranch.removeMatching(
         (each) =>
           conflicts.includes(each) ||
           extendsPastForkPoint(each, piece) ||
-          (getLastRevision(each) === piece.after && contradicts(each, piece)),
+          (getLastRevision(each) === piece.after && haveConflictingHistories(each, piece)),
       );
       if (undonePieces.every(isSegment)) currentBranch.undone.push(...undonePieces);
       else
         branches.splice(
           -1,
           0,
-          undonePieces.reduce((list, each) => list.add(each), new PieceList()),
+          undonePieces.reduce((branchPieces, each) => branchPieces.add(each), new PieceList()),
         );
       currentBranch.add(piece);
     }
@@ -191,11 +196,13 @@ export async function splitTimelineIntoBranches(
  * later backup compares etcd with only one of the siblings, so its `linkedRevision` proves nothing about the others.
  */
 function findChildlessSiblingSnapshots(snapshots: readonly SnapshotSummary[]): Set<SnapshotSummary> {
-  const children = Map.groupBy(snapshots, ({ parent }) => parent);
+  const snapshotsByParent = Map.groupBy(snapshots, ({ parent }) => parent);
   return new Set(
     snapshots.filter(
       ({ id, parent, etcd }) =>
-        etcd.linkedRevision !== undefined && children.get(parent)!.length > 1 && !children.has(id),
+        etcd.linkedRevision !== undefined &&
+        snapshotsByParent.get(parent)!.length > 1 &&
+        !snapshotsByParent.has(id),
     ),
   );
 }
@@ -211,17 +218,18 @@ function isBranchContinuedByPiece({ pieces }: PieceList, piece: HistoryPiece): b
 }
 
 function extendsPastForkPoint(earlier: HistoryPiece, segment: SegmentOutline): boolean {
-  const end = getLastRevision(earlier);
+  const earlierLastRevision = getLastRevision(earlier);
   return (
-    end > segment.after &&
-    compareCheckpoints(listCheckpoints(earlier), listCheckpoints(segment)).sharedRevision < end
+    earlierLastRevision > segment.after &&
+    compareCheckpoints(listCheckpoints(earlier), listCheckpoints(segment)).sharedRevision <
+      earlierLastRevision
   );
 }
 
 /** Whether a later piece has other rows than an earlier one, or shows that the revision went back. */
-function contradicts(earlier: HistoryPiece, later: HistoryPiece): boolean {
-  const end = getLastRevision(earlier);
-  if (isSegment(earlier) && isSegment(later) && end === later.after)
+function haveConflictingHistories(earlier: HistoryPiece, later: HistoryPiece): boolean {
+  const earlierLastRevision = getLastRevision(earlier);
+  if (isSegment(earlier) && isSegment(later) && earlierLastRevision === later.after)
     return checkpointsDiffer(findEndCheckpoint(earlier), findStartCheckpoint(later));
   const { hasDiverged, sharedRevision } = compareCheckpoints(
     listCheckpoints(earlier),
@@ -230,8 +238,9 @@ function contradicts(earlier: HistoryPiece, later: HistoryPiece): boolean {
   // The rows of a corrupt member differ without any rollback.
   if (hasDiverged) return ![earlier, later].some((each) => !isSegment(each) && each.proof === 'mismatch');
   return (
-    sharedRevision < end &&
-    findLastTimeBelowRevision(later, end) > getWriteTimeUpperBoundMs(earlier) + CLOCK_MARGIN_MS
+    sharedRevision < earlierLastRevision &&
+    findLastTimeBelowRevision(later, earlierLastRevision) >
+      getWriteTimeUpperBoundMs(earlier) + CLOCK_MARGIN_MS
   );
 }
 
@@ -241,8 +250,10 @@ function findLastTimeBelowRevision(piece: HistoryPiece, revision: number): numbe
   if (!isSegment(piece))
     return piece.proof === 'proven' && getLastRevision(piece) < revision ? getObservationTimeMs(piece) : 0;
   if (piece.to < revision && piece.upToDateAt !== undefined) return piece.upToDateAt;
-  const write = decodeWriteTimes(piece.writeTimes).findLast(([written]) => written <= revision);
-  return write === undefined ? 0 : write[1] - (piece.clockError ?? 0);
+  const writeTimeEntry = decodeWriteTimes(piece.writeTimes).findLast(
+    ([writtenRevision]) => writtenRevision <= revision,
+  );
+  return writeTimeEntry === undefined ? 0 : writeTimeEntry[1] - (piece.clockError ?? 0);
 }
 
 /** Compares a segment with the rows of the earlier snapshots that reach beyond it. */

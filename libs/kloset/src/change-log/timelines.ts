@@ -87,9 +87,9 @@ async function groupIntoTimelines(
   signal: AbortSignal | undefined,
 ): Promise<readonly Timeline[]> {
   const unnumberedSegments = segments.filter(({ timeline }) => timeline === undefined);
-  const drafts = await deriveTimelines(cluster, snapshots, unnumberedSegments, signal);
+  const timelineDrafts = await deriveTimelines(cluster, snapshots, unnumberedSegments, signal);
   const findTimelineOfSegment = ({ etcdCluster, timeline }: SegmentOutline): TimelineDraft | undefined => {
-    const clusterDrafts = drafts.filter((draft) => draft.etcdCluster === etcdCluster);
+    const clusterDrafts = timelineDrafts.filter((draft) => draft.etcdCluster === etcdCluster);
     const derivedTimeline =
       timeline === 1 ? clusterDrafts.findLast(({ number }) => number === undefined) : undefined;
     return clusterDrafts.findLast(({ number }) => number === timeline) ?? derivedTimeline;
@@ -97,7 +97,7 @@ async function groupIntoTimelines(
   for (const segment of segments)
     if (segment.timeline !== undefined) findTimelineOfSegment(segment)?.segments.push(segment);
   const branches: (Branch & Pick<TimelineDraft, 'number'>)[] = [];
-  for (const draft of drafts) {
+  for (const draft of timelineDrafts) {
     const hasRecordedTimelineNumber =
       draft.number !== undefined || draft.segments.some(({ timeline }) => timeline !== undefined);
     for (const branch of hasRecordedTimelineNumber
@@ -105,11 +105,14 @@ async function groupIntoTimelines(
       : [draft])
       branches.push({ ...branch, number: draft.number });
   }
-  const positions = new Map(snapshots.map((each, index) => [each, index]));
-  let number = 0;
+  const indexBySnapshot = new Map(snapshots.map((each, index) => [each, index]));
+  let timelineNumber = 0;
   return branches
-    .sort((a, b) => positions.get(a.snapshots[0]!)! - positions.get(b.snapshots[0]!)!)
-    .map((branch) => ({ ...branch, number: (number = Math.max(number + 1, branch.number ?? 0)) }));
+    .sort((a, b) => indexBySnapshot.get(a.snapshots[0]!)! - indexBySnapshot.get(b.snapshots[0]!)!)
+    .map((branch) => ({
+      ...branch,
+      number: (timelineNumber = Math.max(timelineNumber + 1, branch.number ?? 0)),
+    }));
 }
 
 /**

@@ -112,13 +112,13 @@ interface PeriodContent {
 async function writeIndexIfStale(
   cluster: Cluster,
   content: PeriodContent,
-  listed: readonly ListedSegment[],
+  listedIndexes: readonly ListedSegment[],
   source: Source,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { period } = content;
   // Do not reuse indexes from an earlier key epoch. The old key may have been stolen, and a copy of the store would ignore them.
-  const indexes = (await readCurrentIndexes(cluster, listed, signal)).filter(
+  const indexes = (await readCurrentIndexes(cluster, listedIndexes, signal)).filter(
     ({ epoch }) => epoch >= cluster.ring.epoch,
   );
   const indexContent = await collectIndexContent(cluster, content, indexes, signal);
@@ -126,7 +126,7 @@ async function writeIndexIfStale(
   const [index] = indexes;
   const isUpToDate =
     indexes.length === 1 &&
-    withoutSupersededIndexes(listed).every(({ id }) => containsPeriod(parseIndexPeriod(id), period)) &&
+    withoutSupersededIndexes(listedIndexes).every(({ id }) => containsPeriod(parseIndexPeriod(id), period)) &&
     indexContent.entries.every(({ id, size }) => index!.objects.get(id)?.size === size) &&
     indexContent.snapshots.every(({ id }) => index!.snapshots.some((each) => each.id === id));
   if (isUpToDate) return;

@@ -1,4 +1,4 @@
-import { plural } from '@etcd-kloset/errors';
+import { formatCountWithNoun } from '@etcd-kloset/errors';
 import { ignoreObjectError } from '../errors.ts';
 import { getIdSuffix, changeLogObjectName, getSegmentId } from '../format/object-names.ts';
 import { decodeRowsPayload } from '../format/rows-payload-reader.ts';
@@ -59,11 +59,11 @@ export async function checkChangeLog(
     (allObjects.length > 0 && (await partialCheckSuspectsHole(check, snapshots)));
   // A partial check selects segments by the random suffix of their id, which is evenly distributed like a digest.
   const objectsToRead = allObjects.filter(
-    (each) => readsAll || deletedSegments.has(each) || check.isDue(getIdSuffix(each.id)),
+    (each) => readsAll || deletedSegments.has(each) || check.shouldReadObject(getIdSuffix(each.id)),
   );
   const objectsToReadSet = new Set(objectsToRead);
   for (const listedObject of allObjects)
-    if (!objectsToReadSet.has(listedObject)) report.passed(listedObject.size);
+    if (!objectsToReadSet.has(listedObject)) report.countSkippedObject(listedObject.size);
   const segments: CheckedSegment[] = [];
   const listedObjectsById = new Map(objectsToRead.map((each) => [each.id, each]));
   let revokedKeyObjectCount = 0;
@@ -103,7 +103,7 @@ export async function checkChangeLog(
   }
   if (revokedKeyObjectCount > 0)
     report.warnings.push(
-      `${plural(revokedKeyObjectCount, 'change-log object')} of cluster ${id} arrived after a key rotation with the old key, so restores ignore them. ` +
+      `${formatCountWithNoun(revokedKeyObjectCount, 'change-log object')} of cluster ${id} arrived after a key rotation with the old key, so restores ignore them. ` +
         'If this store is a copy, prune its source and copy again. Otherwise give the follower a new key.',
     );
   const damagedObjects = segmentObjects.filter(
@@ -175,9 +175,9 @@ async function reportHolesAndGaps(
     const { id: nextId, previous } = hole.next;
     // If the preceding segment's object exists, it has already been reported as corrupt.
     if (previous !== undefined && existingSegmentIds.has(previous)) continue;
-    const object = changeLogObjectName(id, previous ?? nextId);
+    const objectName = changeLogObjectName(id, previous ?? nextId);
     const message = `The change log has lost ${formatRevisionSpan(hole)}: the segment before ${nextId} is missing.`;
-    addFinding(check, object, { problem: 'missing', message });
+    addFinding(check, objectName, { problem: 'missing', message });
   }
   for (const { missed: retraction, isIgnored } of segments)
     if (retraction !== undefined && isIgnored !== true)
@@ -201,7 +201,7 @@ function requireDecodableSegmentRows(
     chunkContext,
     changeLogObjectName(id, segment),
   );
-  decodeRowsPayload(rows.index(), rows.values());
+  decodeRowsPayload(rows.decryptIndex(), rows.decryptValues());
 }
 
 function findGaps(segments: readonly CheckedSegment[], snapshots: readonly SnapshotExtent[]): RevisionSpan[] {
@@ -209,8 +209,11 @@ function findGaps(segments: readonly CheckedSegment[], snapshots: readonly Snaps
   for (const [key, timelineSegments] of Map.groupBy(segments, (each) =>
     buildClusterTimelineKey(each.etcdCluster, each.timeline),
   )) {
-    const lastRevision = timelineSegments.reduce((most, { to }) => Math.max(most, to), 0);
-    let reachedRevision = timelineSegments.reduce((least, { after }) => Math.min(least, after), Infinity);
+    const lastRevision = timelineSegments.reduce((maxRevision, { to }) => Math.max(maxRevision, to), 0);
+    let reachedRevision = timelineSegments.reduce(
+      (minRevision, { after }) => Math.min(minRevision, after),
+      Infinity,
+    );
     const snapshotSpans = snapshots
       .filter(({ etcd }) => buildClusterTimelineKey(etcd.clusterId, etcd.timeline) === key)
       .map(({ encoding, compactRevision, revision: to }) => ({

@@ -89,7 +89,7 @@ export async function checkCluster(
   const lastReport = shouldStoreReport
     ? await readLastCheckReport(cluster, listing.markers.report)
     : undefined;
-  const share = chooseDigestRangeToRead(options.reads, now, lastReport?.share);
+  const digestRangeToRead = chooseDigestRangeToRead(options.reads, now, lastReport?.share);
   const knownDamage: KnownDamage = {
     damaged: new Set(),
     replacements: new Map(),
@@ -104,18 +104,18 @@ export async function checkCluster(
     cluster,
     listing,
     ...knownDamage,
-    isDue: (digest) =>
+    shouldReadObject: (digest) =>
       options.reads === 'noted'
         ? knownDamage.damaged.has(digest) || knownDamage.lost.has(digest)
-        : isDigestInReadRange(share, digest),
+        : isDigestInReadRange(digestRangeToRead, digest),
     removed,
     needs: createNeededObjectIndex(),
     findings: new Map(),
-    frozen: new Set(),
+    frozenObjectNames: new Set(),
   };
   const initialCounts = {
-    done: { ...report.done },
-    left: { ...report.left },
+    done: { ...report.readTotals },
+    left: { ...report.frozenTotals },
     snapshots: report.snapshots.length,
   };
   await checkMetadataObjects(check, knownDamage);
@@ -134,7 +134,7 @@ export async function checkCluster(
     listing.snapshots.includes(snapshot),
   );
   report.problems.push(...problems);
-  report.known.push(...knownLosses);
+  report.knownLosses.push(...knownLosses);
   report.incomplete.push(...incompleteSnapshots.map((snapshot) => ({ cluster: id, snapshot })));
   addOrphanCountsToReport(check);
   if (cluster === undefined) return;
@@ -144,11 +144,14 @@ export async function checkCluster(
     problems,
     snapshots: report.snapshots.length - initialCounts.snapshots,
     incomplete: incompleteSnapshots.length,
-    read: subtractObjectAndByteCounts(report.done, initialCounts.done),
-    frozen: subtractObjectAndByteCounts(report.left, initialCounts.left),
+    read: subtractObjectAndByteCounts(report.readTotals, initialCounts.done),
+    frozen: subtractObjectAndByteCounts(report.frozenTotals, initialCounts.left),
     rows: options.readData === true,
     changeLog: options.changeLogResults?.get(cluster.id),
-    share: share.width === 0 ? undefined : addDigestRangeToReadProgress(share, now, lastReport?.share),
+    share:
+      digestRangeToRead.width === 0
+        ? undefined
+        : addDigestRangeToReadProgress(digestRangeToRead, now, lastReport?.share),
   };
   try {
     await putCheckReport(cluster, clusterResult, lastReport, listing, now);
@@ -179,10 +182,13 @@ function chooseDigestRangeToRead(
 }
 
 function subtractObjectAndByteCounts<Of extends { readonly objects: number; readonly bytes: number }>(
-  now: Of,
-  before: Of,
+  currentCounts: Of,
+  earlierCounts: Of,
 ) {
-  return { objects: now.objects - before.objects, bytes: now.bytes - before.bytes };
+  return {
+    objects: currentCounts.objects - earlierCounts.objects,
+    bytes: currentCounts.bytes - earlierCounts.bytes,
+  };
 }
 
 /**
@@ -190,26 +196,28 @@ function subtractObjectAndByteCounts<Of extends { readonly objects: number; read
  */
 async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamage): Promise<void> {
   const { id, listing, cluster, options } = check;
-  const notes = new Map(listing.notes.map((each) => [each, damageNoteName(id, each)]));
-  await checkSmallObjects(check, 'KLN', notes, (each, bytes) => {
+  const damageNoteNamesById = new Map(listing.notes.map((each) => [each, damageNoteName(id, each)]));
+  await checkSmallObjects(check, 'KLN', damageNoteNamesById, (each, bytes) => {
     const decryptedNote =
       cluster && decryptUnlessKeyTooOld(check, () => decryptDamageNote(cluster, each, bytes));
     for (const digest of decryptedNote?.objects ?? []) knownDamage.damaged.add(digest);
   });
-  const configs = new Map(listing.configs.map((each) => [each, clusterConfigObjectName(id, Number(each))]));
-  await checkSmallObjects(check, 'KLG', configs, (each, bytes) => {
+  const configNamesById = new Map(
+    listing.configs.map((each) => [each, clusterConfigObjectName(id, Number(each))]),
+  );
+  await checkSmallObjects(check, 'KLG', configNamesById, (each, bytes) => {
     if (cluster !== undefined) decryptUnlessKeyTooOld(check, () => decryptClusterName(cluster, each, bytes));
   });
-  const deletionLists = new Map(
+  const deletionListNamesById = new Map(
     [...listing.deletionLists.keys()].map((each) => [each, deletionListName(id, each)]),
   );
-  await checkSmallObjects(check, 'KLD', deletionLists, () => undefined, MAX_DELETION_LIST_BYTES);
+  await checkSmallObjects(check, 'KLD', deletionListNamesById, () => undefined, MAX_DELETION_LIST_BYTES);
   const readsAll = options.reads === undefined || options.reads === 'all';
   for (const [kind, ids] of Object.entries(listing.markers) as [MarkerKind, readonly string[]][]) {
     // Only a full check reads the reports, because they are numerous and no snapshot depends on them.
     if (kind === 'report' && !readsAll) continue;
-    const names = new Map(ids.map((each) => [each, markerName(id, kind, each)]));
-    await checkSmallObjects(check, 'KLM', names, (each, bytes) => {
+    const markerNamesById = new Map(ids.map((each) => [each, markerName(id, kind, each)]));
+    await checkSmallObjects(check, 'KLM', markerNamesById, (each, bytes) => {
       const marker =
         cluster !== undefined
           ? decryptUnlessKeyTooOld(check, () => decryptMarker(cluster, kind, each, bytes))
@@ -248,14 +256,14 @@ async function checkWithoutKey(check: ClusterCheck): Promise<readonly SnapshotEx
 
 /** @returns the revision range that each snapshot covers */
 async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<readonly SnapshotExtent[]> {
-  const claims = createChunkClaimIndex();
+  const chunkClaims = createChunkClaimIndex();
   const snapshotExtents: SnapshotExtent[] = [];
   await checkRecords(
     check,
     (snapshot, record) => decryptSummaryAndEffectiveMap(check, cluster, snapshot, record),
     (snapshot, record, content) => {
       reportIfMadeWithRetiredKey(check, cluster, snapshot, record);
-      checkSnapshotMap(check, snapshot, record, content, claims);
+      checkSnapshotMap(check, snapshot, record, content, chunkClaims);
       if (content === undefined) return;
       const { id, etcd, encoding, compactRevision, revision } = content.summary;
       snapshotExtents.push({
@@ -267,35 +275,43 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
       });
     },
   );
-  for (const { chunk, snapshot } of claims.contradictions) {
+  for (const { chunk, snapshot } of chunkClaims.contradictions) {
     const name = snapshotRecordName(check.id, snapshot);
     addFinding(check, name, {
       problem: 'inconsistent',
       message: `${name} and an older record disagree about whether the chunk ${chunk} holds rows or blocks.`,
     });
   }
-  const { places, checkTable } = createTableChecker(check, cluster, claims);
+  const { tableSectionsByChunk, checkTable } = createTableChecker(check, cluster, chunkClaims);
   const { readData = false, reads = 'all' } = check.options;
   // Verifying a chunk's rows needs its table, even if this partial check would otherwise skip the table.
   const shouldReadTable = (table: string): boolean =>
-    check.isDue(table) || (readData && claims.ofTable(table).some(({ digest }) => check.isDue(digest)));
+    check.shouldReadObject(table) ||
+    (readData && chunkClaims.listClaimsForTable(table).some(({ digest }) => check.shouldReadObject(digest)));
   await checkChunkOrTableDigests(check, 'table', checkTable, undefined, shouldReadTable);
-  await reportRecordsContradictingTables(check, cluster, claims);
+  await reportRecordsContradictingTables(check, cluster, chunkClaims);
   if (!readData) {
-    for (const chunk of places.keys()) reportTableDisagreement(check, places, chunk);
+    for (const chunk of tableSectionsByChunk.keys())
+      reportTableDisagreement(check, tableSectionsByChunk, chunk);
     await checkChunkOrTableDigests(check, 'chunk', () => undefined);
     return snapshotExtents;
   }
   const temporaryFolder = check.options.temporaryFolder ?? tmpdir();
-  const chunkVerifier = createChunkVerifier(check, cluster, claims, places, temporaryFolder);
+  const chunkVerifier = createChunkVerifier(
+    check,
+    cluster,
+    chunkClaims,
+    tableSectionsByChunk,
+    temporaryFolder,
+  );
   try {
     await checkChunkOrTableDigests(
       check,
       'chunk',
       (chunk) => chunkVerifier.verify(chunk),
-      createTableSectionComparator(places),
+      createTableSectionComparator(tableSectionsByChunk),
     );
-    chunkVerifier.reportUnreadDisagreements();
+    chunkVerifier.reportUnreadChunkConflicts();
     if (reads === 'all') await checkSnapshots(check, cluster, chunkVerifier, temporaryFolder);
   } finally {
     chunkVerifier.keys.close();

@@ -48,7 +48,7 @@ describe('a check of the data', () => {
         changeSection: (section) => {
           const columns = buildRowColumns(
             what === 'value' ? forged : rows,
-            test.ring.idKey(test.ring.clusterIdOf('one'), 1),
+            test.ring.rowHashKey(test.ring.getClusterId('one'), 1),
           );
           if (what === 'crc') columns.crc[3]! ^= 1;
           if (what === 'hash') columns.hash[16 * 5]! ^= 1;

@@ -18,20 +18,20 @@ const TABLES_FROZEN =
   'some tables are in a cold storage class, where backups cannot read them: limit the lifecycle rules of the bucket to chunks, and move the tables back to a readable class';
 
 /**
- * Verifies the digests of all chunks or tables that exist or that a record needs. An object that `isDue` does not
+ * Verifies the digests of all chunks or tables that exist or that a record needs. An object that `shouldRead` does not
  * select is read only if the listing lacks it or shows the wrong size.
  *
  * @param onIntact called in order for each intact object that was read. An error that it throws becomes a
  * finding for the object
  * @param order sorts the digests, if the read order matters
- * @param isDue default: `check.isDue`
+ * @param shouldRead default: `check.isDue`
  */
 export async function checkChunkOrTableDigests(
   check: ClusterCheck,
   kind: Kind,
   onIntact: (object: DigestedObject) => void | Promise<void>,
   order?: (a: string, b: string) => number,
-  isDue = check.isDue,
+  shouldRead = check.shouldReadObject,
 ): Promise<void> {
   const { storage, options, report, listing, needs: neededObjects } = check;
   const listedObjects = kind === 'chunk' ? listing.chunks : listing.tables;
@@ -50,10 +50,10 @@ export async function checkChunkOrTableDigests(
       const size = listedObjects.get(digest) ?? (await statSizeOrZero(check, name));
       const isListedWithExpectedSize =
         listedObjects.has(digest) && size === (neededObjects.get(kind, digest)?.size ?? size);
-      if (isListedWithExpectedSize && !isDue(digest)) return { listed: size };
+      if (isListedWithExpectedSize && !shouldRead(digest)) return { listed: size };
       const object = await readUnlessFrozen(() => readAndHashObject(storage, name, size, options.signal));
       if (object === FROZEN) return checkFrozenSize(name, size, neededObjects.get(kind, digest)?.size);
-      report.read(object.size);
+      report.countReadObject(object.size);
       return object;
     });
   for await (const { item: digest, result: readResult } of mapInOrder(
@@ -69,7 +69,7 @@ export async function checkChunkOrTableDigests(
       continue;
     }
     if (!isFinding(readResult) && 'listed' in readResult) {
-      report.passed(readResult.listed);
+      report.countSkippedObject(readResult.listed);
       continue;
     }
     const damage = isFinding(readResult)
@@ -115,8 +115,8 @@ async function reportDamageAndFindOlderVersion(
     need.size,
     (bytes): DigestedObject => {
       requireMatchingDigest(bytes, need.digest, name);
-      const head = Uint8Array.from(bytes.subarray(0, HEADER_BYTES));
-      return { name, size: bytes.length, digest: need.digest, head, bytes };
+      const headerBytes = Uint8Array.from(bytes.subarray(0, HEADER_BYTES));
+      return { name, size: bytes.length, digest: need.digest, head: headerBytes, bytes };
     },
   );
   addFinding(check, name, olderVersion.found);
@@ -195,8 +195,8 @@ function checkFrozenSize(
 
 /** A frozen object is not a problem, but the snapshots that need it cannot be verified as a whole. */
 function recordSkippedFrozenObject(check: ClusterCheck, name: string, size: number): void {
-  check.frozen.add(name);
-  check.report.frozen(size);
+  check.frozenObjectNames.add(name);
+  check.report.countFrozenObject(size);
 }
 
 /** Larger objects are hashed in pieces of this size, so that memory use stays bounded. */
@@ -228,18 +228,18 @@ async function readAndHashObject(
     const digest = hash('sha256', bytes, 'hex');
     return { name, size: bytes.length, digest, head: bytes.subarray(0, HEADER_BYTES), bytes };
   }
-  const digest = createHash('sha256');
-  let head: Uint8Array | undefined;
+  const hasher = createHash('sha256');
+  let headerBytes: Uint8Array | undefined;
   for (let offset = 0; offset < size; offset += PIECE_BYTES) {
     const piece = await storage.get(
       name,
       { offset, length: Math.min(PIECE_BYTES, size - offset) },
       { signal },
     );
-    head ??= Uint8Array.from(piece.subarray(0, HEADER_BYTES));
-    digest.update(piece);
+    headerBytes ??= Uint8Array.from(piece.subarray(0, HEADER_BYTES));
+    hasher.update(piece);
   }
-  return { name, size, digest: digest.digest('hex'), head: head!, bytes: undefined };
+  return { name, size, digest: hasher.digest('hex'), head: headerBytes!, bytes: undefined };
 }
 
 /**
@@ -275,7 +275,7 @@ export async function checkSmallObjects(
   const readObjectBytes = ([, name]: readonly [string, string]) =>
     catchErrorAsFinding(async () => {
       const bytes = await readSmallObject(storage, name, maxBytes, options.signal);
-      report.read(bytes.length);
+      report.countReadObject(bytes.length);
       return bytes;
     });
   for await (const { item, result: bytes } of mapInOrder(names, READ_CONCURRENCY, readObjectBytes)) {

@@ -28,55 +28,63 @@ export type Claim = Omit<RowChunk, 'live' | 'table'>;
 /** The distinct claims in the maps of all snapshots of a cluster. */
 export interface MapClaims {
   add(snapshot: string, summary: SnapshotSummary, map: SnapshotMap): void;
-  ofTable(digest: string): readonly Claim[];
+  listClaimsForTable(digest: string): readonly Claim[];
   /** Records that a table contradicts a claim. */
-  refute(table: string, claim: Claim): void;
+  markRefuted(table: string, claim: Claim): void;
   readonly isAnyRefuted: boolean;
   /** Returns the first chunk in a map whose claim was refuted. */
-  refutedIn(map: SnapshotMap): RowChunk | undefined;
+  findRefutedChunk(map: SnapshotMap): RowChunk | undefined;
   /** Returns the kind that the maps expect a chunk to have, or undefined if no map names it. */
-  kindOf(chunk: string): ChunkKind | undefined;
+  getExpectedChunkKind(chunk: string): ChunkKind | undefined;
   /** Chunks for which a snapshot expects another kind than an older snapshot does. */
   readonly contradictions: readonly { readonly chunk: string; readonly snapshot: string }[];
 }
 
 export function createChunkClaimIndex(): MapClaims {
-  const claims = new Map<string, Map<string, Claim>>();
+  const claimsByTable = new Map<string, Map<string, Claim>>();
   const refutedClaims = new Set<string>();
-  const kinds = new Map<string, ChunkKind>();
-  const contradictions: { chunk: string; snapshot: string }[] = [];
+  const kindsByChunk = new Map<string, ChunkKind>();
+  const chunkKindConflicts: { chunk: string; snapshot: string }[] = [];
 
   const recordChunkKind = (chunk: string, kind: ChunkKind, snapshot: string): void => {
-    const knownKind = kinds.get(chunk) ?? kind;
-    kinds.set(chunk, knownKind);
-    if (knownKind !== kind) contradictions.push({ chunk, snapshot });
+    const knownKind = kindsByChunk.get(chunk) ?? kind;
+    kindsByChunk.set(chunk, knownKind);
+    if (knownKind !== kind) chunkKindConflicts.push({ chunk, snapshot });
   };
   return {
-    contradictions,
+    contradictions: chunkKindConflicts,
     add(snapshot, { encoding, attachments }, map) {
       for (const { table, live: _, ...claim } of map.rowChunks) {
         recordChunkKind(claim.digest, encoding === 'rows' ? 'rows' : 'blocks', snapshot);
-        const tableClaims = claims.get(table) ?? new Map<string, Claim>();
-        claims.set(table, tableClaims);
-        const key = claimKey(claim);
+        const tableClaims = claimsByTable.get(table) ?? new Map<string, Claim>();
+        claimsByTable.set(table, tableClaims);
+        const key = serializeClaim(claim);
         if (!tableClaims.has(key)) tableClaims.set(key, claim);
       }
       for (const { digest } of map.bucketChunks) recordChunkKind(digest, 'buckets', snapshot);
       for (const digest of attachments.flatMap(({ chunks }) => chunks))
         recordChunkKind(digest, 'blocks', snapshot);
     },
-    ofTable: (digest) => [...(claims.get(digest)?.values() ?? [])],
-    refute: (table, claim) => refutedClaims.add(`${table} ${claimKey(claim)}`),
+    listClaimsForTable: (digest) => [...(claimsByTable.get(digest)?.values() ?? [])],
+    markRefuted: (table, claim) => refutedClaims.add(`${table} ${serializeClaim(claim)}`),
     get isAnyRefuted() {
       return refutedClaims.size > 0;
     },
-    refutedIn: ({ rowChunks }) =>
-      rowChunks.find((chunk) => refutedClaims.has(`${chunk.table} ${claimKey(chunk)}`)),
-    kindOf: (chunk) => kinds.get(chunk),
+    findRefutedChunk: ({ rowChunks }) =>
+      rowChunks.find((chunk) => refutedClaims.has(`${chunk.table} ${serializeClaim(chunk)}`)),
+    getExpectedChunkKind: (chunk) => kindsByChunk.get(chunk),
   };
 }
 
-function claimKey({ digest, objectSize, section, rows, plainBytes, firstMain, firstSub }: Claim): string {
+function serializeClaim({
+  digest,
+  objectSize,
+  section,
+  rows,
+  plainBytes,
+  firstMain,
+  firstSub,
+}: Claim): string {
   return JSON.stringify([digest, objectSize, section, rows, plainBytes, firstMain, firstSub]);
 }
 
@@ -94,13 +102,13 @@ export type ChunkPlaces = ReadonlyMap<string, readonly ChunkPlace[]>;
 
 /**
  * Returns a function to call for each intact table. It decrypts the table, refutes the map claims that differ
- * from it, and collects the distinct descriptions of each chunk in `places`.
+ * from it, and collects the distinct descriptions of each chunk in `tableSectionsByChunk`.
  */
 export function createTableChecker(
   check: ClusterCheck,
   cluster: Cluster,
   claims: MapClaims,
-): { places: ChunkPlaces; checkTable: (table: DigestedObject) => Promise<void> } {
+): { tableSectionsByChunk: ChunkPlaces; checkTable: (table: DigestedObject) => Promise<void> } {
   const locationsByChunk = new Map<string, (ChunkPlace & { fingerprint: string })[]>();
 
   const checkTable = async ({ name, digest, size, bytes }: DigestedObject): Promise<void> => {
@@ -109,22 +117,22 @@ export function createTableChecker(
     const sections = decryptUnlessKeyTooOld(check, () => decryptTable(cluster, digest, tableBytes));
     if (sections === undefined) return;
     const fingerprints = sections.map((section) => fingerprintSection(section, name));
-    for (const claim of claims.ofTable(digest)) {
+    for (const claim of claims.listClaimsForTable(digest)) {
       const section = sections[claim.section];
       if (section === undefined || !claimMatchesSection(claim, section)) {
-        claims.refute(digest, claim);
+        claims.markRefuted(digest, claim);
         continue;
       }
       const fingerprint = fingerprints[claim.section]!;
-      const knownPlaces = locationsByChunk.get(claim.digest) ?? [];
-      if (knownPlaces.some((place) => place.fingerprint === fingerprint)) continue;
+      const knownLocations = locationsByChunk.get(claim.digest) ?? [];
+      if (knownLocations.some((place) => place.fingerprint === fingerprint)) continue;
       locationsByChunk.set(claim.digest, [
-        ...knownPlaces,
+        ...knownLocations,
         { table: digest, section: claim.section, fingerprint },
       ]);
     }
   };
-  return { places: locationsByChunk, checkTable };
+  return { tableSectionsByChunk: locationsByChunk, checkTable };
 }
 
 /** @throws KlosetStoreError `object.malformed` if the columns are invalid */
@@ -156,8 +164,12 @@ function claimMatchesSection(claim: Claim, section: TableSection): boolean {
 }
 
 /** Reports each table that disagrees with the first one about a chunk. Use it when the chunk is not read. */
-export function reportTableDisagreement(check: ClusterCheck, places: ChunkPlaces, chunk: string): void {
-  const [firstLocation, ...otherLocations] = places.get(chunk) ?? [];
+export function reportTableDisagreement(
+  check: ClusterCheck,
+  tableSectionsByChunk: ChunkPlaces,
+  chunk: string,
+): void {
+  const [firstLocation, ...otherLocations] = tableSectionsByChunk.get(chunk) ?? [];
   for (const { table } of otherLocations) {
     const name = tableName(check.id, table);
     addFinding(check, name, {
@@ -187,7 +199,7 @@ export async function reportRecordsContradictingTables(
       const map = decryptUnlessKeyTooOld(check, () =>
         getEffectiveMap(check, snapshot, decryptRecordMap(cluster, snapshot, record)),
       );
-      return map && claims.refutedIn(map);
+      return map && claims.findRefutedChunk(map);
     });
     if (isFinding(chunk)) {
       // A record that is missing now was pruned in the meantime.

@@ -33,13 +33,13 @@ interface Found {
 /**
  * Reads every record, oldest first, and collects the objects that it needs.
  *
- * @param open decrypts a record if the key allows it. An error that it throws becomes a finding for the
+ * @param decryptRecord decrypts a record if the key allows it. An error that it throws becomes a finding for the
  * record
- * @param onRecord called for each record that `open` accepted
+ * @param onRecord called for each record that `decryptRecord` accepted
  */
 export async function checkRecords<Content>(
   check: ClusterCheck,
-  open: (snapshot: string, record: PlainRecord) => Content,
+  decryptRecord: (snapshot: string, record: PlainRecord) => Content,
   onRecord: (snapshot: string, record: PlainRecord, content: Content) => void,
 ): Promise<void> {
   const { storage, id, listing, needs: neededObjects, options, report } = check;
@@ -51,7 +51,7 @@ export async function checkRecords<Content>(
         maxBytes,
         options.signal,
       );
-      report.read(bytes.length);
+      report.countReadObject(bytes.length);
       return bytes;
     });
   /**
@@ -76,27 +76,33 @@ export async function checkRecords<Content>(
       const parsedRecord = parseSnapshotRecord(each, name);
       return {
         plain: parsedRecord,
-        content: (await catchErrorAsFinding(() => open(snapshot, parsedRecord))) as Content | Found,
+        content: (await catchErrorAsFinding(() => decryptRecord(snapshot, parsedRecord))) as Content | Found,
       };
     };
     let record = isFinding(bytes) ? bytes : await catchErrorAsFinding(() => parseAndDecryptRecord(bytes));
-    const fault = isFinding(bytes)
+    const recordFinding = isFinding(bytes)
       ? bytes.found
       : isFinding(record)
         ? await preferChecksumFinding(record.found, bytes, name)
         : isFinding(record.content)
           ? record.content.found
           : undefined;
-    if (fault !== undefined) {
-      const olderVersion = await tryRecoverFromOlderVersion(check, name, fault, MAX_RECORD_BYTES, (each) => {
-        const parsedRecord = parseSnapshotRecord(each, name);
-        return { plain: parsedRecord, content: open(snapshot, parsedRecord) };
-      });
+    if (recordFinding !== undefined) {
+      const olderVersion = await tryRecoverFromOlderVersion(
+        check,
+        name,
+        recordFinding,
+        MAX_RECORD_BYTES,
+        (each) => {
+          const parsedRecord = parseSnapshotRecord(each, name);
+          return { plain: parsedRecord, content: decryptRecord(snapshot, parsedRecord) };
+        },
+      );
       addFinding(check, name, olderVersion.found);
       record = olderVersion.result ?? record;
     }
     if (isFinding(record)) continue;
-    for (const { kind, digest, size } of neededObjects.add(
+    for (const { kind, digest, size } of neededObjects.addAndFindSizeConflicts(
       snapshot,
       applyReplacementsToNeededObjects(record.plain.needs, check.replacements).needs,
     )) {
@@ -115,9 +121,9 @@ export async function checkRecords<Content>(
  * newer format.
  */
 async function preferChecksumFinding(finding: Finding, bytes: Buffer, name: string): Promise<Finding> {
-  const trailer = await catchErrorAsFinding(() => verifyAndStripChecksumTrailer(bytes, name));
-  if (finding.problem !== 'newer-format') return isFinding(trailer) ? trailer.found : finding;
-  const possibleDamageHint = isFinding(trailer)
+  const checksumResult = await catchErrorAsFinding(() => verifyAndStripChecksumTrailer(bytes, name));
+  if (finding.problem !== 'newer-format') return isFinding(checksumResult) ? checksumResult.found : finding;
+  const possibleDamageHint = isFinding(checksumResult)
     ? ' (or it is damaged: its checksum is not valid in the current format)'
     : '';
   return {
@@ -171,9 +177,12 @@ export function checkSnapshotMap(
     });
     return;
   }
-  const fault = findContradictionInRecord(content.summary, content.map, record);
-  if (fault === undefined) return;
-  addFinding(check, name, { problem: 'inconsistent', message: `${name} contradicts itself: ${fault}.` });
+  const contradiction = findContradictionInRecord(content.summary, content.map, record);
+  if (contradiction === undefined) return;
+  addFinding(check, name, {
+    problem: 'inconsistent',
+    message: `${name} contradicts itself: ${contradiction}.`,
+  });
 }
 
 function findContradictionInRecord(

@@ -111,8 +111,8 @@ export async function readCheckReport(cluster: Cluster, id: string): Promise<Che
   try {
     const parseResult = schema.safeParse(await readMarker(cluster, 'report', id));
     if (!parseResult.success) return undefined;
-    const { share } = parseResult.data;
-    return { ...parseResult.data, id, allReadSince: share && findLastFullReadStart(share) };
+    const { share: readProgress } = parseResult.data;
+    return { ...parseResult.data, id, allReadSince: readProgress && findLastFullReadStart(readProgress) };
   } catch (error) {
     if (!isObjectError(error)) throw error;
     return undefined;
@@ -122,7 +122,7 @@ export async function readCheckReport(cluster: Cluster, id: string): Promise<Che
 /** Writes the report of a finished check and deletes the oldest reports. */
 export async function putCheckReport(
   cluster: Cluster,
-  { problems, ...checked }: CheckedCluster,
+  { problems, ...clusterResult }: CheckedCluster,
   previousReport: CheckReport | undefined,
   { markers }: Pick<ClusterListing, 'markers'>,
   now: Date,
@@ -139,9 +139,9 @@ export async function putCheckReport(
     found: problems
       .slice(0, MAX_NAMED)
       .map(({ object, problem, neededBy }) => ({ object, problem, snapshots: neededBy.length })),
-    ...checked,
-    share: checked.share ?? previousReport?.share,
-    changeLog: checked.changeLog ?? previousReport?.changeLog,
+    ...clusterResult,
+    share: clusterResult.share ?? previousReport?.share,
+    changeLog: clusterResult.changeLog ?? previousReport?.changeLog,
     earlier: earlierIds.slice(0, MAX_KEPT),
   };
   const id = await putReport(cluster, fields, now);
@@ -185,8 +185,8 @@ export interface ReadProgress {
 }
 
 export function isDigestInReadRange({ from, width }: Share, digest: string): boolean {
-  const ringPosition = Number.parseInt(digest.slice(0, 8), 16);
-  return (ringPosition - from + RING) % RING < width;
+  const digestPosition = Number.parseInt(digest.slice(0, 8), 16);
+  return (digestPosition - from + RING) % RING < width;
 }
 
 /**
@@ -208,8 +208,8 @@ export function computeDigestRangeToRead(
   const width = computeDigestRangeWidth(checkIntervalMs, allWithinMs);
   if (width === RING) return FULL_SHARE;
   if (previousProgress !== undefined) return { from: previousProgress.next, width };
-  const day = Math.floor(now.getTime() / DAY_MS);
-  return { from: (day * width) % RING, width };
+  const daysSinceUnixEpoch = Math.floor(now.getTime() / DAY_MS);
+  return { from: (daysSinceUnixEpoch * width) % RING, width };
 }
 
 /**
@@ -223,26 +223,26 @@ function computeDigestRangeWidth(checkIntervalMs: number, allWithinMs: number): 
 
 /** Adds the share that was just read to the progress. */
 export function addDigestRangeToReadProgress(
-  share: Share,
+  digestRange: Share,
   now: Date,
   previousProgress: ReadProgress | undefined,
 ): ReadProgress {
-  const run = { width: share.width, time: now.toISOString() };
-  if (share.width === RING) return { next: previousProgress?.next ?? 0, runs: [run] };
-  const nextPosition = (share.from + share.width) % RING;
-  const continuesLastRun = previousProgress?.next === share.from;
+  const run = { width: digestRange.width, time: now.toISOString() };
+  if (digestRange.width === RING) return { next: previousProgress?.next ?? 0, runs: [run] };
+  const nextPosition = (digestRange.from + digestRange.width) % RING;
+  const continuesLastRun = previousProgress?.next === digestRange.from;
   const runs = [run];
-  let width = run.width;
+  let coveredWidth = run.width;
   for (const earlierRun of continuesLastRun ? previousProgress.runs : []) {
-    if (width >= RING) break;
+    if (coveredWidth >= RING) break;
     runs.push(earlierRun);
-    width += earlierRun.width;
+    coveredWidth += earlierRun.width;
   }
   return { next: nextPosition, runs };
 }
 
 /** Returns the time since which checks have read the whole digest range, or undefined if they have not covered it yet. */
 export function findLastFullReadStart({ runs }: ReadProgress): string | undefined {
-  const width = runs.reduce((sum, run) => sum + run.width, 0);
-  return width < RING ? undefined : runs.at(-1)?.time;
+  const coveredWidth = runs.reduce((sum, run) => sum + run.width, 0);
+  return coveredWidth < RING ? undefined : runs.at(-1)?.time;
 }

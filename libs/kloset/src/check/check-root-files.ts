@@ -34,7 +34,7 @@ interface RootFilesResult {
    * Returns the problems. Call it after all clusters are checked, because a lost root file affects every
    * snapshot.
    */
-  problems(allSnapshots: readonly string[]): CheckProblem[];
+  buildProblems(allSnapshots: readonly string[]): CheckProblem[];
 }
 
 const MAX_ROOT_BYTES = 1024 * 1024;
@@ -48,7 +48,7 @@ export async function checkRootFiles(
   const { signal } = context.options;
   const readRootFile = async (name: string): Promise<Buffer> => {
     const bytes = await readSmallObject(storage, name, MAX_ROOT_BYTES, signal);
-    report.read(bytes.length);
+    report.countReadObject(bytes.length);
     return bytes;
   };
   const decodeStoreFileBytes = (bytes: Buffer): StoreFile => decodeStoreFile(bytes, storage.url);
@@ -64,7 +64,7 @@ export async function checkRootFiles(
         decodeStoreFileBytes,
       )
     : undefined;
-  const damagedKeys: { name: string; problem: CheckProblem['problem']; message: string }[] = [];
+  const damagedRootFiles: { name: string; problem: CheckProblem['problem']; message: string }[] = [];
   const recoverableFileProblems: CheckProblem[] = [];
   let intactOwnerKeyCount = 0;
   const verifyRootFile = (name: string, bytes: Buffer): void => {
@@ -98,15 +98,15 @@ export async function checkRootFiles(
         ...finding,
         neededBy: [],
       });
-    } else if (finding.problem !== 'missing') damagedKeys.push({ name, ...finding });
+    } else if (finding.problem !== 'missing') damagedRootFiles.push({ name, ...finding });
   }
   return {
     storeFile: isFinding(storeFile) ? olderStoreFile?.result : storeFile,
-    problems: (allSnapshotIds) => [
+    buildProblems: (allSnapshotIds) => [
       ...(olderStoreFile === undefined ? [] : [buildStoreFileProblem(olderStoreFile.found, allSnapshotIds)]),
       ...recoverableFileProblems,
-      ...damagedKeys.map((damaged) => buildKeyFileProblem(damaged, intactOwnerKeyCount, allSnapshotIds)),
-      ...(intactOwnerKeyCount === 0 && !damagedKeys.some(({ name }) => isOwnerKeyFile(name))
+      ...damagedRootFiles.map((damaged) => buildKeyFileProblem(damaged, intactOwnerKeyCount, allSnapshotIds)),
+      ...(intactOwnerKeyCount === 0 && !damagedRootFiles.some(({ name }) => isOwnerKeyFile(name))
         ? [buildNoKeyFileProblem(allSnapshotIds)]
         : []),
     ],
@@ -197,7 +197,7 @@ export async function checkRootCopies(check: ClusterCheck): Promise<void> {
   const readCopy = (name: string) =>
     catchErrorAsFinding(async () => {
       const bytes = await readSmallObject(storage, name, MAX_ROOT_COPY_BYTES, options.signal);
-      report.read(bytes.length);
+      report.countReadObject(bytes.length);
       return decodeRootCopy(bytes, name);
     });
   let newestCopy: RootFilesCopy | undefined;
@@ -206,7 +206,7 @@ export async function checkRootCopies(check: ClusterCheck): Promise<void> {
     // A copy that is missing now was pruned after the listing.
     else if (result.found.problem !== 'missing') addFinding(check, name, result.found);
   }
-  if (newestCopy !== undefined) report.copies.push(newestCopy);
+  if (newestCopy !== undefined) report.rootCopies.push(newestCopy);
 }
 
 /**
@@ -222,10 +222,10 @@ export async function reviseProblemsWithRootCopies(
   storeId: string | undefined,
   foundProblems: readonly CheckProblem[],
 ): Promise<CheckProblem[]> {
-  const allCopies = context.report.copies;
+  const allCopies = context.report.rootCopies;
   const storeIds = new Set(allCopies.map(({ storeFile }) => storeFile.store));
-  const expectedId = storeId ?? (storeIds.size === 1 ? [...storeIds][0] : undefined);
-  const copies = allCopies.filter(({ storeFile }) => storeFile.store === expectedId);
+  const expectedStoreId = storeId ?? (storeIds.size === 1 ? [...storeIds][0] : undefined);
+  const copies = allCopies.filter(({ storeFile }) => storeFile.store === expectedStoreId);
   warnAboutReappearedKeyFiles(keyFiles, context.report.warnings);
   const damagedNames = new Set(
     foundProblems

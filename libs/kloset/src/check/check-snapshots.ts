@@ -38,53 +38,56 @@ export async function checkSnapshots(
   chunkVerifier: ChunkVerifier,
   temporaryFolder: string,
 ): Promise<void> {
-  const { id, findings, frozen, needs: neededObjects, listing, options, report } = check;
+  const { id, findings, frozenObjectNames, needs: neededObjects, listing, options, report } = check;
   const readChunkBlocks: OpenBlocks = async (digest) =>
     decodeBlocks(
-      chunkVerifier.open(digest, await readChunk(cluster, digest, neededObjects.get('chunk', digest)?.size)),
+      chunkVerifier.decrypt(
+        digest,
+        await readChunk(cluster, digest, neededObjects.get('chunk', digest)?.size),
+      ),
     );
   /** Attachments that are already verified. Many snapshots share the same ones. */
   const verifiedAttachments = new Set<string>();
   const getObjectName = ({ kind, digest }: NeededObject): string =>
     kind === 'chunk' ? chunkName(id, digest) : tableName(id, digest);
   const isDamaged = (object: NeededObject): boolean => isObjectUnusable(findings.get(getObjectName(object)));
-  const isFrozen = (object: NeededObject): boolean => frozen.has(getObjectName(object));
+  const isFrozen = (object: NeededObject): boolean => frozenObjectNames.has(getObjectName(object));
 
   for (const snapshot of listing.snapshots) {
     options.signal?.throwIfAborted();
     const name = snapshotRecordName(id, snapshot);
     // The hashes of an incomplete snapshot cannot match.
     if (check.incomplete.has(snapshot)) continue;
-    if (isObjectUnusable(findings.get(name)) || neededObjects.needsAny(snapshot, isDamaged)) continue;
-    if (neededObjects.needsAny(snapshot, isFrozen)) {
-      report.left.snapshots++;
+    if (isObjectUnusable(findings.get(name)) || neededObjects.snapshotNeedsAny(snapshot, isDamaged)) continue;
+    if (neededObjects.snapshotNeedsAny(snapshot, isFrozen)) {
+      report.frozenTotals.snapshots++;
       continue;
     }
-    const faults = await catchErrorAsFinding(async () => {
+    const mismatchesOrFinding = await catchErrorAsFinding(async () => {
       const { summary, map: originalMap } = await readSnapshot(cluster, snapshot);
       const map = getEffectiveMap(check, snapshot, originalMap);
       const loadTable = createTableLoader(cluster, map.tables);
       const discrepancies =
         summary.encoding === 'rows'
-          ? await verifyHashes(summary, map, chunkVerifier, loadTable, temporaryFolder)
-          : await verifyOpaqueSnapshot(summary, map, readChunkBlocks, loadTable);
+          ? await findSnapshotHashMismatches(summary, map, chunkVerifier, loadTable, temporaryFolder)
+          : await findOpaqueSnapshotMismatches(summary, map, readChunkBlocks, loadTable);
       for (const attachment of summary.attachments) {
         const { chunks, size, sha256 } = attachment;
         const key = JSON.stringify([chunks, size, sha256]);
         if (verifiedAttachments.has(key)) continue;
-        const attachmentMismatches = await verifyAttachment(attachment, readChunkBlocks);
+        const attachmentMismatches = await findAttachmentMismatches(attachment, readChunkBlocks);
         if (attachmentMismatches.length === 0) verifiedAttachments.add(key);
         discrepancies.push(...attachmentMismatches);
       }
       return discrepancies;
     });
     // A record that is missing now was pruned in the meantime.
-    if (isFinding(faults)) {
-      if (faults.found.problem !== 'missing') addFinding(check, name, faults.found);
-    } else if (faults.length > 0) {
+    if (isFinding(mismatchesOrFinding)) {
+      if (mismatchesOrFinding.found.problem !== 'missing') addFinding(check, name, mismatchesOrFinding.found);
+    } else if (mismatchesOrFinding.length > 0) {
       addFinding(check, name, {
         problem: 'not-equal',
-        message: `The data of snapshot ${snapshot} does not match its record: ${faults.join('; ')}.`,
+        message: `The data of snapshot ${snapshot} does not match its record: ${mismatchesOrFinding.join('; ')}.`,
       });
     }
   }
@@ -93,56 +96,56 @@ export async function checkSnapshots(
 type OpenBlocks = (digest: string) => Promise<readonly PlainBlock[]>;
 
 /** @returns a description of each mismatch in an opaque snapshot */
-async function verifyOpaqueSnapshot(
+async function findOpaqueSnapshotMismatches(
   { stream }: SnapshotSummary,
   { rowChunks }: SnapshotMap,
   readChunkBlocks: OpenBlocks,
   loadTable: LoadTable,
 ): Promise<string[]> {
-  const digest = createHash('sha256');
-  const chunks = createChunkCache(rowChunks, readChunkBlocks);
+  const hasher = createHash('sha256');
+  const chunkCache = createChunkCache(rowChunks, readChunkBlocks);
   let size = 0;
-  for await (const block of iterateLiveRows(rowChunks, loadTable)) {
-    for (let i = 0; i < block.count; i++) {
-      const chunk = block.chunk[i]!;
-      const blocks = chunks.ready(chunk) ?? (await chunks.load(chunk));
-      const storedBlock = blocks[block.index[i]!];
+  for await (const liveRowBatch of iterateLiveRows(rowChunks, loadTable)) {
+    for (let i = 0; i < liveRowBatch.count; i++) {
+      const chunk = liveRowBatch.chunk[i]!;
+      const blocks = chunkCache.getIfLoaded(chunk) ?? (await chunkCache.load(chunk));
+      const storedBlock = blocks[liveRowBatch.index[i]!];
       if (storedBlock === undefined || storedBlock.number * BLOCK_SIZE !== size) {
         return [`its file has a gap or a duplicate block at byte ${size}`];
       }
-      digest.update(storedBlock.bytes);
+      hasher.update(storedBlock.bytes);
       size += storedBlock.bytes.length;
-      chunks.taken(chunk);
+      chunkCache.markRowProcessed(chunk);
     }
   }
-  const sha256 = digest.digest('hex');
+  const sha256 = hasher.digest('hex');
   if (sha256 === stream.sha256 && size === stream.bytes) return [];
   return [`its file has ${size} bytes and SHA-256 ${sha256}, not ${stream.bytes} and ${stream.sha256}`];
 }
 
 /** @returns a description of each mismatch in an attachment */
-async function verifyAttachment(
+async function findAttachmentMismatches(
   { name, size, sha256, chunks }: SnapshotSummary['attachments'][number],
   readChunkBlocks: OpenBlocks,
 ): Promise<string[]> {
-  const digest = createHash('sha256');
+  const hasher = createHash('sha256');
   let bytesRead = 0;
   let nextIndex = 0;
   for (const chunk of chunks) {
     for (const { number, bytes } of await readChunkBlocks(chunk)) {
       if (number !== nextIndex++)
         return [`the blocks of its attachment ${JSON.stringify(name)} are out of order`];
-      digest.update(bytes);
+      hasher.update(bytes);
       bytesRead += bytes.length;
     }
   }
-  if (bytesRead === size && digest.digest('hex') === sha256) return [];
+  if (bytesRead === size && hasher.digest('hex') === sha256) return [];
   return [`its attachment ${JSON.stringify(name)} is not the file that was attached`];
 }
 
 /** @throws `object.malformed` */
 function decodeBlocks(chunk: OpenChunk): PlainBlock[] {
-  return decodeBlocksPayload(chunk.index(), chunk.values());
+  return decodeBlocksPayload(chunk.decryptIndex(), chunk.decryptValues());
 }
 
 const KEY_BUCKET = 'key';
@@ -156,21 +159,21 @@ const MEMORY_ROWS = 262_144;
  *
  * @returns a description of each mismatch
  */
-async function verifyHashes(
+async function findSnapshotHashMismatches(
   summary: SnapshotSummary,
   map: SnapshotMap,
   chunkVerifier: Pick<ChunkVerifier, 'keys' | 'buckets'>,
   loadTable: LoadTable,
   temporaryFolder: string,
 ): Promise<string[]> {
-  const log = new RowLog({
+  const rowLog = new RowLog({
     memoryRows: MEMORY_ROWS,
-    openSpill: () => openAnonymousTempFile(temporaryFolder),
+    openSpillFile: () => openAnonymousTempFile(temporaryFolder),
   });
   try {
-    const bytes = await appendLiveRowsToLog(map, chunkVerifier, loadTable, log);
-    const rows = new RowRuns(log);
-    if (log.count > 0) rows.add(0, log.count);
+    const bytes = await appendLiveRowsToLog(map, chunkVerifier, loadTable, rowLog);
+    const rows = new RowRuns(rowLog);
+    if (rowLog.count > 0) rows.add(0, rowLog.count);
     const otherBuckets = map.bucketChunks.flatMap(({ digest }) => chunkVerifier.buckets.get(digest) ?? []);
     return [
       ...findBucketMismatches(summary, otherBuckets, { rows: rows.count, bytes }),
@@ -178,40 +181,40 @@ async function verifyHashes(
       ...findHashKvMismatches(summary, rows),
     ];
   } finally {
-    log.close();
+    rowLog.close();
   }
 }
 
-/** Appends the snapshot's live rows to `log` in revision order, and returns their total size. */
+/** Appends the snapshot's live rows to `rowLog` in revision order, and returns their total size. */
 async function appendLiveRowsToLog(
   { rowChunks }: SnapshotMap,
-  { keys }: Pick<ChunkVerifier, 'keys'>,
+  { keys: keyHashStore }: Pick<ChunkVerifier, 'keys'>,
   loadTable: LoadTable,
-  log: RowLog,
+  rowLog: RowLog,
 ): Promise<number> {
-  const hashes = createChunkCache(rowChunks, (digest) => {
-    const chunkKeys = keys.get(digest);
-    if (chunkKeys !== undefined) return chunkKeys;
+  const keyHashCache = createChunkCache(rowChunks, (digest) => {
+    const chunkKeyHashes = keyHashStore.get(digest);
+    if (chunkKeyHashes !== undefined) return chunkKeyHashes;
     throw new KlosetStoreError('object.malformed', `no table describes the rows of the chunk ${digest}`, {
       context: { chunk: digest },
     });
   });
   let bytes = 0;
-  for await (const block of iterateLiveRows(rowChunks, loadTable)) {
-    for (let i = 0; i < block.count; i++) {
-      const chunk = block.chunk[i]!;
-      const chunkHashes = hashes.ready(chunk) ?? (await hashes.load(chunk));
-      const { batch, index } = log.append();
+  for await (const liveRowBatch of iterateLiveRows(rowChunks, loadTable)) {
+    for (let i = 0; i < liveRowBatch.count; i++) {
+      const chunk = liveRowBatch.chunk[i]!;
+      const chunkHashes = keyHashCache.getIfLoaded(chunk) ?? (await keyHashCache.load(chunk));
+      const { batch, index } = rowLog.append();
       const u32Offset = index * ROW_U32;
-      batch.f64[index * ROW_F64 + MAIN] = block.main[i]!;
-      batch.u32[u32Offset + SUB] = block.sub[i]!;
-      batch.u32[u32Offset + LENGTH] = block.length[i]!;
-      batch.u32[u32Offset + CRC] = block.crc[i]!;
-      batch.u32[u32Offset + FLAGS] = block.tombstone[i]!;
-      batch.u32[u32Offset + KEY_LOW] = chunkHashes[block.index[i]! * 2]!;
-      batch.u32[u32Offset + KEY_HIGH] = chunkHashes[block.index[i]! * 2 + 1]!;
-      bytes += block.length[i]!;
-      hashes.taken(chunk);
+      batch.f64[index * ROW_F64 + MAIN] = liveRowBatch.main[i]!;
+      batch.u32[u32Offset + SUB] = liveRowBatch.sub[i]!;
+      batch.u32[u32Offset + LENGTH] = liveRowBatch.length[i]!;
+      batch.u32[u32Offset + CRC] = liveRowBatch.crc[i]!;
+      batch.u32[u32Offset + FLAGS] = liveRowBatch.tombstone[i]!;
+      batch.u32[u32Offset + KEY_LOW] = chunkHashes[liveRowBatch.index[i]! * 2]!;
+      batch.u32[u32Offset + KEY_HIGH] = chunkHashes[liveRowBatch.index[i]! * 2 + 1]!;
+      bytes += liveRowBatch.length[i]!;
+      keyHashCache.markRowProcessed(chunk);
     }
   }
   return bytes;
@@ -240,38 +243,38 @@ function findStatusHashMismatches(
   otherBuckets: readonly BucketTotals[],
   rows: RowSequence,
 ): string[] {
-  const status = new StatusHash();
+  const statusHasher = new StatusHash();
   const allBuckets = [
     ...otherBuckets.map((facts) => ({ name: Buffer.from(facts.name), facts })),
     { name: Buffer.from(KEY_BUCKET), facts: undefined },
   ].sort((a, b) => a.name.compare(b.name));
   for (const { name, facts } of allBuckets) {
-    status.addBucket(name);
-    if (facts === undefined) status.addRows(rows);
-    else status.addRowByCrc(facts.crc, facts.bytes);
+    statusHasher.addBucket(name);
+    if (facts === undefined) statusHasher.addRows(rows);
+    else statusHasher.addRowByCrc(facts.crc, facts.bytes);
   }
-  if (status.value() === statusHash) return [];
-  return [`its rows give the status hash ${status.value()}, but the record has ${statusHash}`];
+  if (statusHasher.value() === statusHash) return [];
+  return [`its rows give the status hash ${statusHasher.value()}, but the record has ${statusHash}`];
 }
 
 /** Checks that comparing our HashKV with each member's answer gives the result that the summary recorded. */
 function findHashKvMismatches(summary: SnapshotSummary, rows: RowSequence): string[] {
-  const faults: string[] = [];
-  for (const [revision, answers] of Map.groupBy(summary.hashKV, (answer) => answer.revision)) {
-    const compactRevisions = [...new Set(answers.map(({ compactRevision }) => compactRevision))];
+  const mismatches: string[] = [];
+  for (const [revision, memberHashes] of Map.groupBy(summary.hashKV, (answer) => answer.revision)) {
+    const compactRevisions = [...new Set(memberHashes.map(({ compactRevision }) => compactRevision))];
     const computedHashes = hashKV(rows, revision, compactRevisions);
-    for (const { member, memberId, hash, equal, compactRevision } of answers) {
+    for (const { member, memberId, hash, equal, compactRevision } of memberHashes) {
       const computedHash = computedHashes[compactRevisions.indexOf(compactRevision)]!;
       if ((hash === computedHash) === equal) continue;
       const name = member === '' ? memberId : member;
-      faults.push(
+      mismatches.push(
         equal
           ? `its rows give the HashKV ${computedHash}, member ${name} answered ${hash}`
           : `its rows match the HashKV of member ${name}, but the record says that they differ`,
       );
     }
   }
-  return faults;
+  return mismatches;
 }
 
 function toLatin1(bytes: Uint8Array): string {
@@ -281,10 +284,10 @@ function toLatin1(bytes: Uint8Array): string {
 /** Per-chunk data that is loaded at a chunk's first live row and released after its last. */
 interface ChunkCache<T> {
   /** Returns the data if it is already loaded. */
-  ready(chunk: number): T | undefined;
+  getIfLoaded(chunk: number): T | undefined;
   load(chunk: number): Promise<T>;
   /** Call this once for each live row that was processed. */
-  taken(chunk: number): void;
+  markRowProcessed(chunk: number): void;
 }
 
 /** @param load receives a chunk's digest */
@@ -295,13 +298,13 @@ function createChunkCache<T>(
   const remainingRowCounts = Uint32Array.from(chunks, countLiveRows);
   const loadedChunks = new Map<number, T>();
   return {
-    ready: (chunk) => loadedChunks.get(chunk),
+    getIfLoaded: (chunk) => loadedChunks.get(chunk),
     async load(chunk) {
       const loadedChunk = await load(chunks[chunk]!.digest);
       loadedChunks.set(chunk, loadedChunk);
       return loadedChunk;
     },
-    taken(chunk) {
+    markRowProcessed(chunk) {
       if (--remainingRowCounts[chunk]! === 0) loadedChunks.delete(chunk);
     },
   };

@@ -84,7 +84,7 @@ export async function checkStore(
     checkContext,
     storeListing,
     ring?.store ?? rootFilesResult.storeFile?.store,
-    rootFilesResult.problems([...report.snapshots].sort()),
+    rootFilesResult.buildProblems([...report.snapshots].sort()),
   );
   const harmfulLifecycleRules = await findHarmfulRules(storage, signal);
   const fatalRules = (harmfulLifecycleRules ?? []).filter(({ isFatal }) => isFatal);
@@ -102,15 +102,15 @@ export async function checkStore(
   return {
     sound: problems.length === 0,
     problems: problems.sort((a, b) => (a.object < b.object ? -1 : 1)),
-    known: report.known,
+    known: report.knownLosses,
     warnings: [...new Set(report.warnings)],
-    objects: report.done.objects,
-    bytes: report.done.bytes,
+    objects: report.readTotals.objects,
+    bytes: report.readTotals.bytes,
     clusters: storeListing.clusters.length,
     snapshots: report.snapshots.length,
     orphans: report.orphans,
-    frozen: report.left,
-    listed: report.listed,
+    frozen: report.frozenTotals,
+    listed: report.listedOnlyTotals,
     incomplete: report.incomplete,
     gaps: report.gaps,
     rulesKnown: harmfulLifecycleRules !== undefined,
@@ -140,7 +140,7 @@ export async function resolveClusterFolder(
   const id =
     isFolder || ring === undefined
       ? cluster
-      : ring.clusterIdOf(await resolveClusterName({ storage }, ring, cluster));
+      : ring.getClusterId(await resolveClusterName({ storage }, ring, cluster));
   if (folders.includes(id)) return id;
   // A versioned bucket does not list a folder whose objects were all deleted.
   const deletedObjects = ring && (await storage.versions?.removed?.(clusterPrefix(id)));

@@ -6,7 +6,7 @@ import {
   tableName,
 } from '../format/object-names.ts';
 import { putSegment } from '../change-log/segment.ts';
-import { putMarker } from '../markers/markers.ts';
+import { putMarkerUnlessValidExists } from '../markers/markers.ts';
 import { readDamageNote } from '../damage/damage-notes.ts';
 import { listClusterObjects } from '../cluster/cluster-folder.ts';
 import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
@@ -138,7 +138,7 @@ describe('a check of a versioned bucket', () => {
     const { cluster, summary } = second;
     const segment = { etcdCluster: 'cdf818194e3a8c32', after: 26, to: 28, times: [] };
     await putSegment(cluster, segment, encodeRawRows(sampleRows(27, 2)), new Date(summary.time));
-    await putMarker(cluster, 'pinned', summary.id, {}, new Date());
+    await putMarkerUnlessValidExists(cluster, 'pinned', summary.id, {}, new Date());
     const before = await all();
     for (const name of before) await test.storage.hide(name);
     const result = await check(options);

@@ -21,7 +21,7 @@ export interface ClusterCheck {
   /** The cluster's objects, including deleted ones that still have an older version. */
   readonly listing: ClusterListing;
   /** Whether a chunk or table is to be read, by its digest. */
-  readonly isDue: (digest: string) => boolean;
+  readonly shouldReadObject: (digest: string) => boolean;
   /** The deleted objects that still have an older version, by name. */
   readonly removed: ReadonlyMap<string, ObjectInfo>;
   readonly replacements: Replacements;
@@ -34,7 +34,7 @@ export interface ClusterCheck {
   /** By object name. Only the first finding for an object is kept, because it is the most specific. */
   readonly findings: Map<string, Finding>;
   /** The names of objects that were skipped because they are in cold storage. */
-  readonly frozen: Set<string>;
+  readonly frozenObjectNames: Set<string>;
 }
 
 export function addFinding(check: ClusterCheck, object: string, finding: Finding): void {
@@ -45,9 +45,12 @@ export function addFinding(check: ClusterCheck, object: string, finding: Finding
  * Runs a decryption with the available keys.
  * @returns undefined, with a warning, if a credential is too old for the object's key epoch
  */
-export function decryptUnlessKeyTooOld<T>({ cluster, report }: ClusterCheck, open: () => T): T | undefined {
+export function decryptUnlessKeyTooOld<T>(
+  { cluster, report }: ClusterCheck,
+  decrypt: () => T,
+): T | undefined {
   try {
-    return open();
+    return decrypt();
   } catch (error) {
     if (!(error instanceof KlosetStoreError) || error.code !== 'key.epoch' || cluster?.ring.role === 'owner')
       throw error;
@@ -66,11 +69,11 @@ export function collectProblems(check: ClusterCheck): CheckProblem[] {
     [...damagedObjects.values()].map(({ kind, id: digest, found }) => [`${kind} ${digest}`, found]),
   );
   const snapshotsNeedingObject = new Map(
-    [...neededObjects.neededBy(({ kind, digest }) => findingsByDigest.has(`${kind} ${digest}`))].map(
-      ([{ kind, digest }, snapshots]) => [`${kind} ${digest}`, snapshots],
-    ),
+    [
+      ...neededObjects.findSnapshotsNeeding(({ kind, digest }) => findingsByDigest.has(`${kind} ${digest}`)),
+    ].map(([{ kind, digest }, snapshots]) => [`${kind} ${digest}`, snapshots]),
   );
-  return [...damagedObjects].flatMap(([object, { found, kind, id: name }]) => {
+  return [...damagedObjects].flatMap(([object, { found, kind, id: objectId }]) => {
     // An unknown kind of note from a newer version is only a warning, because no snapshot needs it.
     if (kind === 'note' && found.problem === 'newer-format') {
       check.report.warnings.push(`${found.message}: it was skipped`);
@@ -81,7 +84,7 @@ export function collectProblems(check: ClusterCheck): CheckProblem[] {
       kind: kind as Exclude<ObjectKind, 'unknown'>,
       cluster: id,
       ...found,
-      neededBy: kind === 'snapshot' ? [name] : (snapshotsNeedingObject.get(`${kind} ${name}`) ?? []),
+      neededBy: kind === 'snapshot' ? [objectId] : (snapshotsNeedingObject.get(`${kind} ${objectId}`) ?? []),
     };
   });
 }

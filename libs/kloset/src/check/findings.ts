@@ -85,59 +85,59 @@ export interface Report {
   /** Ids of the snapshots whose records were examined. */
   readonly snapshots: string[];
   /** The newest root file copy of each cluster. */
-  readonly copies: RootFilesCopy[];
+  readonly rootCopies: RootFilesCopy[];
   readonly orphans: { count: number; bytes: number };
-  readonly done: CheckProgress;
-  readonly known: CheckProblem[];
+  readonly readTotals: CheckProgress;
+  readonly knownLosses: CheckProblem[];
   readonly incomplete: { readonly cluster: string; readonly snapshot: string }[];
   readonly gaps: CheckResult['gaps'][number][];
   /** Objects that were checked only through the listing. */
-  readonly listed: { objects: number; bytes: number };
+  readonly listedOnlyTotals: { objects: number; bytes: number };
   /**
    * Objects that were skipped because they are in cold storage, and the snapshots that were skipped as a
    * result.
    */
-  readonly left: { objects: number; bytes: number; snapshots: number };
+  readonly frozenTotals: { objects: number; bytes: number; snapshots: number };
   /** Counts an object in cold storage. */
-  frozen(bytes: number): void;
+  countFrozenObject(bytes: number): void;
   /** Counts an object that was not due to be read. */
-  passed(bytes: number): void;
+  countSkippedObject(bytes: number): void;
   /** Counts an object that was read, and reports progress. */
-  read(bytes: number): void;
+  countReadObject(bytes: number): void;
 }
 
 export function createCheckTracker(
-  expected: number,
+  expectedBytes: number,
   progress: ((done: CheckProgress) => void) | undefined,
 ): Report {
   const frozenTotals = { objects: 0, bytes: 0, snapshots: 0 };
   const listedOnlyTotals = { objects: 0, bytes: 0 };
-  const readTotals = { objects: 0, bytes: 0, expected };
+  const readTotals = { objects: 0, bytes: 0, expected: expectedBytes };
   return {
     problems: [],
     warnings: [],
     noted: [],
     putBack: [],
     snapshots: [],
-    copies: [],
+    rootCopies: [],
     orphans: { count: 0, bytes: 0 },
-    done: readTotals,
-    left: frozenTotals,
-    known: [],
+    readTotals,
+    frozenTotals,
+    knownLosses: [],
     incomplete: [],
     gaps: [],
-    listed: listedOnlyTotals,
-    passed(bytes) {
+    listedOnlyTotals,
+    countSkippedObject(bytes) {
       listedOnlyTotals.objects++;
       listedOnlyTotals.bytes += bytes;
       readTotals.expected -= bytes;
     },
-    frozen(bytes) {
+    countFrozenObject(bytes) {
       frozenTotals.objects++;
       frozenTotals.bytes += bytes;
       readTotals.expected -= bytes;
     },
-    read(bytes) {
+    countReadObject(bytes) {
       readTotals.objects++;
       readTotals.bytes += bytes;
       progress?.({ ...readTotals });

@@ -98,7 +98,8 @@ export async function listStoreContents(
     keyFiles,
     announcements,
     clusters: [...clusters].sort(),
-    listings: listingBuilders && new Map([...listingBuilders].map(([id, { listing }]) => [id, listing()])),
+    listings:
+      listingBuilders && new Map([...listingBuilders].map(([id, { buildListing }]) => [id, buildListing()])),
     changeLogs: listingBuilders && Map.groupBy(changeLogObjects, (each) => each.cluster),
     removed: deletedObjects,
     unknown: { count: unknownNameCount, names: unknownNames },
@@ -129,17 +130,17 @@ export function withDeletedObjects(
   removed: Survey['removed'],
 ): ClusterListing {
   const names = [...removed.keys()].map(parseObjectName).filter((name) => name.cluster === clusterId);
-  const addDeleted = (kind: ParsedName['kind'], ids: readonly string[]): string[] =>
+  const withDeletedIds = (kind: ParsedName['kind'], ids: readonly string[]): string[] =>
     [...new Set([...ids, ...names.filter((name) => name.kind === kind).map(({ id }) => id)])].sort();
   const { snapshots, configs, markers } = listing;
   return {
     ...listing,
-    snapshots: addDeleted('snapshot', snapshots),
-    configs: addDeleted('config', configs),
+    snapshots: withDeletedIds('snapshot', snapshots),
+    configs: withDeletedIds('config', configs),
     markers: {
       ...markers,
-      pinned: addDeleted('pinned', markers.pinned),
-      replaced: addDeleted('replaced', markers.replaced),
+      pinned: withDeletedIds('pinned', markers.pinned),
+      replaced: withDeletedIds('replaced', markers.replaced),
     },
   };
 }

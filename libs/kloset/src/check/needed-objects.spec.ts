@@ -6,25 +6,25 @@ describe('the objects that snapshots need', () => {
 
   it('are indexed with the snapshots that need them, oldest first', () => {
     const needs = createNeededObjectIndex();
-    needs.add('s1', [chunk('a'), table('a')]);
-    needs.add('s2', [chunk('a'), chunk('b')]);
-    needs.add('s3', [chunk('b'), chunk('b')]);
+    needs.addAndFindSizeConflicts('s1', [chunk('a'), table('a')]);
+    needs.addAndFindSizeConflicts('s2', [chunk('a'), chunk('b')]);
+    needs.addAndFindSizeConflicts('s3', [chunk('b'), chunk('b')]);
     expect(needs.all).toHaveLength(3);
-    const damaged = needs.neededBy(({ kind }) => kind === 'chunk');
+    const damaged = needs.findSnapshotsNeeding(({ kind }) => kind === 'chunk');
     expect([...damaged].map(([{ digest }, by]) => [digest, by])).toEqual([
       ['a', ['s1', 's2']],
       ['b', ['s2', 's3']],
     ]);
-    expect(needs.needsAny('s3', ({ digest }) => digest === 'a')).toBe(false);
-    expect(needs.needsAny('s2', ({ digest }) => digest === 'a')).toBe(true);
-    expect(needs.needsAny('another', () => true)).toBe(false);
+    expect(needs.snapshotNeedsAny('s3', ({ digest }) => digest === 'a')).toBe(false);
+    expect(needs.snapshotNeedsAny('s2', ({ digest }) => digest === 'a')).toBe(true);
+    expect(needs.snapshotNeedsAny('another', () => true)).toBe(false);
   });
 
   it('keep the size from the first record, and conflicting sizes are reported', () => {
     const needs = createNeededObjectIndex();
-    expect(needs.add('s1', [chunk('a', 10)])).toEqual([]);
-    expect(needs.add('s2', [chunk('a', 10), table('a', 5)])).toEqual([]);
-    expect(needs.add('s3', [chunk('a', 11)])).toEqual([chunk('a', 11)]);
+    expect(needs.addAndFindSizeConflicts('s1', [chunk('a', 10)])).toEqual([]);
+    expect(needs.addAndFindSizeConflicts('s2', [chunk('a', 10), table('a', 5)])).toEqual([]);
+    expect(needs.addAndFindSizeConflicts('s3', [chunk('a', 11)])).toEqual([chunk('a', 11)]);
     expect(needs.get('chunk', 'a')?.size).toBe(10);
     expect(needs.get('table', 'b')).toBeUndefined();
   });

@@ -6,17 +6,21 @@ export interface NeededObjectIndex {
    * Adds a snapshot. Call it oldest snapshot first.
    * @returns the objects whose size differs from that in an older record
    */
-  add(snapshot: string, needs: readonly NeededObject[]): NeededObject[];
+  addAndFindSizeConflicts(snapshot: string, needs: readonly NeededObject[]): NeededObject[];
   /** All needed objects, without duplicates. */
   readonly all: readonly NeededObject[];
   /** Returns a needed object, with the size from the first record that lists it. */
   get(kind: NeededObject['kind'], digest: string): NeededObject | undefined;
   /** For each needed object that matches `isDamaged`, returns the snapshots that need it, oldest first. */
-  neededBy(isDamaged: (object: NeededObject) => boolean): ReadonlyMap<NeededObject, readonly string[]>;
+  findSnapshotsNeeding(
+    isDamaged: (object: NeededObject) => boolean,
+  ): ReadonlyMap<NeededObject, readonly string[]>;
   /** Whether the snapshot needs any object that matches `isDamaged`. */
-  needsAny(snapshot: string, isDamaged: (object: NeededObject) => boolean): boolean;
+  snapshotNeedsAny(snapshot: string, isDamaged: (object: NeededObject) => boolean): boolean;
   /** Returns a predicate for the objects that any of these snapshots needs. */
-  usedBy(snapshots: Iterable<string>): (kind: NeededObject['kind'], digest: string) => boolean;
+  createIsNeededPredicate(
+    snapshots: Iterable<string>,
+  ): (kind: NeededObject['kind'], digest: string) => boolean;
 }
 
 export function createNeededObjectIndex(): NeededObjectIndex {
@@ -32,7 +36,7 @@ export function createNeededObjectIndex(): NeededObjectIndex {
   };
   return {
     all: allObjects,
-    add(snapshot, needs) {
+    addAndFindSizeConflicts(snapshot, needs) {
       objectsBySnapshot.set(snapshot, Uint32Array.from(needs, getOrAssignIndex));
       return needs.filter((object) => allObjects[getOrAssignIndex(object)]!.size !== object.size);
     },
@@ -40,7 +44,7 @@ export function createNeededObjectIndex(): NeededObjectIndex {
       const objectIndex = indexesByKind[kind].get(digest);
       return objectIndex === undefined ? undefined : allObjects[objectIndex];
     },
-    neededBy(isDamaged) {
+    findSnapshotsNeeding(isDamaged) {
       const damagedObjects = allObjects.map((object) =>
         isDamaged(object) ? { object, by: new Set<string>() } : undefined,
       );
@@ -51,13 +55,13 @@ export function createNeededObjectIndex(): NeededObjectIndex {
         damagedObjects.flatMap((each) => (each === undefined ? [] : [[each.object, [...each.by]]])),
       );
     },
-    usedBy(snapshots) {
+    createIsNeededPredicate(snapshots) {
       const isUsed = new Uint8Array(allObjects.length);
       for (const snapshot of snapshots)
         for (const objectIndex of objectsBySnapshot.get(snapshot) ?? []) isUsed[objectIndex] = 1;
       return (kind, digest) => isUsed[indexesByKind[kind].get(digest) ?? -1] === 1;
     },
-    needsAny: (snapshot, isDamaged) =>
+    snapshotNeedsAny: (snapshot, isDamaged) =>
       objectsBySnapshot.get(snapshot)?.some((place) => isDamaged(allObjects[place]!)) ?? false,
   };
 }

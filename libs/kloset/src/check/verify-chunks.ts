@@ -17,7 +17,7 @@ import { chunkName, tableName } from '../format/object-names.ts';
 import { decodeColumns, type RowColumns, type TableSection } from '../format/row-index-table.ts';
 import { type DecodedRows, decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { decodeHeader } from '../objects/header.ts';
-import { openChunk, type OpenChunk, checkChunkFitsMemory } from '../objects/chunk-object.ts';
+import { openChunk, type OpenChunk, findChunkTooLargeError } from '../objects/chunk-object.ts';
 import { type HashRowInto, ROW_HASH_BYTES, createRowHasher } from '../crypto/digests.ts';
 import { type Cluster, readTable } from '../cluster/cluster-folder.ts';
 import {
@@ -49,34 +49,34 @@ export interface ChunkVerifier {
   /** Decrypts an intact chunk and compares it with its table section, if it has one. */
   verify(object: DigestedObject): Promise<void>;
   /** Reports tables that disagree about a chunk that could not be read. */
-  reportUnreadDisagreements(): void;
-  open(digest: string, bytes: Uint8Array): OpenChunk;
+  reportUnreadChunkConflicts(): void;
+  decrypt(digest: string, bytes: Uint8Array): OpenChunk;
 }
 
 export function createChunkVerifier(
   check: ClusterCheck,
   cluster: Cluster,
   claims: MapClaims,
-  places: ChunkPlaces,
+  tableSectionsByChunk: ChunkPlaces,
   temporaryFolder: string,
 ): ChunkVerifier {
   const { store, ring, id } = cluster;
   const verifier = new RowVerifier();
-  const keys = createKeyHashStore(temporaryFolder);
-  const buckets = new Map<string, readonly BucketTotals[]>();
+  const keyHashStore = createKeyHashStore(temporaryFolder);
+  const bucketTotalsByChunk = new Map<string, readonly BucketTotals[]>();
   const verifiedChunks = new Set<string>();
   const readSection = createSectionReader(cluster, check.needs);
   const hasherForEpoch = createRowHasherCache(cluster);
 
   const decryptChunk = (digest: string, bytes: Uint8Array): OpenChunk => {
     const name = chunkName(id, digest);
-    const tooLargeError = checkChunkFitsMemory(bytes, name);
+    const tooLargeError = findChunkTooLargeError(bytes, name);
     if (tooLargeError !== undefined) throw tooLargeError;
     return openChunk(bytes, (epoch) => ring.dataPrivateKey(epoch), { store: ring.store, cluster: id }, name);
   };
 
   const verifyChunk = async ({ name, digest, size, head, bytes }: DigestedObject): Promise<void> => {
-    const kind = claims.kindOf(digest);
+    const kind = claims.getExpectedChunkKind(digest);
     // A chunk that no map names is an orphan, or belongs to a record that could not be decrypted.
     if (kind === undefined) return;
     const chunk = decryptChunk(digest, bytes ?? (await readUnverifiedObject(store, name, size)));
@@ -90,7 +90,7 @@ export function createChunkVerifier(
     }
     // Row hashes use the id key of the chunk's epoch, not the table's, because sections move between tables.
     const hashRow = hasherForEpoch(decodeHeader('KLC', head, name));
-    const tableLocations = places.get(digest) ?? [undefined];
+    const tableLocations = tableSectionsByChunk.get(digest) ?? [undefined];
     const faults: { readonly place: ChunkPlace | undefined; readonly fault: string }[] = [];
     for (const location of tableLocations) {
       const fault = await findContentMismatch(chunk, digest, location, hashRow);
@@ -113,21 +113,23 @@ export function createChunkVerifier(
   ): Promise<string | undefined> => {
     switch (chunk.kind) {
       case 'buckets': {
-        const bucketTotals = decodeBucketsPayload(chunk.index(), chunk.values()).map(computeBucketTotals);
-        buckets.set(digest, bucketTotals);
+        const bucketTotals = decodeBucketsPayload(chunk.decryptIndex(), chunk.decryptValues()).map(
+          computeBucketTotals,
+        );
+        bucketTotalsByChunk.set(digest, bucketTotals);
         return undefined;
       }
       case 'blocks': {
-        const blocks = decodeBlocksPayload(chunk.index(), chunk.values());
+        const blocks = decodeBlocksPayload(chunk.decryptIndex(), chunk.decryptValues());
         // An attachment has no table. It is verified against the checksum in its snapshots later.
-        return place && verifier.verifyBlocks(blocks, await readColumns(place), hashRow);
+        return place && verifier.findBlockMismatch(blocks, await readColumns(place), hashRow);
       }
       case 'rows': {
-        const rows = decodeRowsPayload(chunk.index(), chunk.values());
+        const rows = decodeRowsPayload(chunk.decryptIndex(), chunk.decryptValues());
         if (place === undefined) return undefined;
         const verification = verifier.verifyRows(rows, await readColumns(place), hashRow);
         if ('fault' in verification) return verification.fault;
-        keys.put(digest, verification.keyHashes);
+        keyHashStore.put(digest, verification.keyHashes);
         return undefined;
       }
     }
@@ -135,15 +137,15 @@ export function createChunkVerifier(
   const readColumns = async (place: ChunkPlace): Promise<RowColumns> =>
     decodeColumns(await readSection(place));
   const reportUnreadChunkTableConflicts = (): void => {
-    for (const digest of places.keys())
-      if (!verifiedChunks.has(digest)) reportTableDisagreement(check, places, digest);
+    for (const digest of tableSectionsByChunk.keys())
+      if (!verifiedChunks.has(digest)) reportTableDisagreement(check, tableSectionsByChunk, digest);
   };
   return {
-    keys,
-    buckets,
+    keys: keyHashStore,
+    buckets: bucketTotalsByChunk,
     verify: verifyChunk,
-    reportUnreadDisagreements: reportUnreadChunkTableConflicts,
-    open: decryptChunk,
+    reportUnreadChunkConflicts: reportUnreadChunkTableConflicts,
+    decrypt: decryptChunk,
   };
 }
 
@@ -175,7 +177,7 @@ function createRowHasherCache({ ring, id }: Cluster): (epoch: number) => HashRow
   const hashers = new Map<number, HashRowInto>();
   return (epoch) => {
     let hasher = hashers.get(epoch);
-    if (hasher === undefined) hashers.set(epoch, (hasher = createRowHasher(ring.idKey(id, epoch))));
+    if (hasher === undefined) hashers.set(epoch, (hasher = createRowHasher(ring.rowHashKey(id, epoch))));
     return hasher;
   };
 }
@@ -202,9 +204,11 @@ function buildInconsistentFinding(name: string, fault: string) {
 }
 
 /** Orders chunks by table and section, so that each table is read once. Chunks without a table come last. */
-export function createTableSectionComparator(places: ChunkPlaces): (a: string, b: string) => number {
+export function createTableSectionComparator(
+  tableSectionsByChunk: ChunkPlaces,
+): (a: string, b: string) => number {
   const sortKey = (digest: string): string => {
-    const location = places.get(digest)?.[0];
+    const location = tableSectionsByChunk.get(digest)?.[0];
     return location === undefined
       ? `~${digest}`
       : `${location.table} ${String(location.section).padStart(8, '0')}`;
@@ -227,20 +231,20 @@ class RowVerifier {
     if (rows.count !== table.count) return { fault: `it holds ${rows.count} rows instead of ${table.count}` };
     const keyHashes = new Uint32Array(rows.count * 2);
     for (let row = 0; row < rows.count; row++) {
-      const size = rows.size(row);
+      const size = rows.boltRowSize(row);
       if (
-        rows.main(row) !== table.main[row] ||
-        rows.sub(row) !== table.sub[row] ||
+        rows.mainRevision(row) !== table.main[row] ||
+        rows.subRevision(row) !== table.sub[row] ||
         rows.isTombstone(row) !== (table.tombstone[row] === 1) ||
         size !== table.length[row]
       ) {
         return { fault: `its row ${row} is not the expected row of revision ${table.main[row]!}` };
       }
       if (size > this.#scratch.length) this.#scratch = Buffer.alloc(size * 2);
-      rows.write(row, this.#scratch, 0);
+      rows.writeBoltRow(row, this.#scratch, 0);
       if (!this.#matchesTableRow(this.#scratch, size, table, row, hashRow))
         return rowMismatchFault(row, table);
-      if (!findUserKey(this.#scratch, rows.keySize(row), size, this.#key)) {
+      if (!findUserKey(this.#scratch, rows.revisionKeySize(row), size, this.#key)) {
         return { fault: `its row ${row} (revision ${table.main[row]!}) has no user key` };
       }
       this.#keys.hash(this.#scratch, this.#key.keyStart, this.#key.keyEnd);
@@ -251,7 +255,11 @@ class RowVerifier {
   }
 
   /** Verifies the blocks of an opaque snapshot, and returns a description of the first mismatch. */
-  verifyBlocks(blocks: readonly PlainBlock[], table: RowColumns, hashRow: HashRowInto): string | undefined {
+  findBlockMismatch(
+    blocks: readonly PlainBlock[],
+    table: RowColumns,
+    hashRow: HashRowInto,
+  ): string | undefined {
     if (blocks.length !== table.count) return `it holds ${blocks.length} blocks instead of ${table.count}`;
     for (const [row, { number, bytes }] of blocks.entries()) {
       if (number !== table.main[row] || bytes.length !== table.length[row]) {
@@ -300,14 +308,14 @@ interface KeyHashes {
 export function createKeyHashStore(folder: string, maxMemoryBytes = MAX_MEMORY_BYTES): KeyHashes {
   const hashesInMemory = new Map<string, Uint32Array>();
   const spillLocations = new Map<string, { position: number; length: number }>();
-  let heldBytes = 0;
+  let bytesInMemory = 0;
   let fd: number | undefined;
   let spillFileSize = 0;
   return {
     put(chunk, hashes) {
-      if (heldBytes + hashes.byteLength <= maxMemoryBytes) {
+      if (bytesInMemory + hashes.byteLength <= maxMemoryBytes) {
         hashesInMemory.set(chunk, hashes);
-        heldBytes += hashes.byteLength;
+        bytesInMemory += hashes.byteLength;
         return;
       }
       fd ??= openAnonymousTempFile(folder);

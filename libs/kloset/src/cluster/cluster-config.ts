@@ -70,14 +70,17 @@ export async function ensureClusterConfigObject(
   if (lastNumber !== newestConfigNumber && !(await isClusterConfigObjectCorrupt(cluster, lastNumber))) return;
   const previousDefinition = await readClusterDefinition(cluster);
   const carriedDefinition = definitionToCarryOver(previousDefinition);
-  const number = Number(lastNumber) + 1;
+  const nextConfigNumber = Number(lastNumber) + 1;
   if (
-    (await putClusterConfigObject(cluster, number, { name, created: createdAt, ...carriedDefinition })) ===
-    'exists'
+    (await putClusterConfigObject(cluster, nextConfigNumber, {
+      name,
+      created: createdAt,
+      ...carriedDefinition,
+    })) === 'exists'
   )
     return;
   warn?.(
-    `configuration ${Number(lastNumber)} of cluster ${name} is damaged and was rewritten as configuration ${number}` +
+    `configuration ${Number(lastNumber)} of cluster ${name} is damaged and was rewritten as configuration ${nextConfigNumber}` +
       (previousDefinition === undefined || Object.keys(carriedDefinition).length === 0
         ? ''
         : `, with the definition from configuration ${previousDefinition.number}; later changes to the definition are lost`),
@@ -85,10 +88,10 @@ export async function ensureClusterConfigObject(
 }
 
 function definitionToCarryOver(
-  before: StoredDefinition | undefined,
+  previousDefinition: StoredDefinition | undefined,
 ): Pick<ConfigObject, 'definition' | 'removed'> {
-  if (before?.removed === true) return { removed: true };
-  return before?.definition === undefined ? {} : { definition: before.definition };
+  if (previousDefinition?.removed === true) return { removed: true };
+  return previousDefinition?.definition === undefined ? {} : { definition: previousDefinition.definition };
 }
 
 /**
@@ -122,12 +125,12 @@ export async function resolveClusterName(
   name: string,
 ): Promise<string> {
   const normalizedName = name.normalize('NFC');
-  const forms = [...new Set([name, normalizedName, name.normalize('NFD')])];
-  if (forms.length === 1) return name;
+  const unicodeForms = [...new Set([name, normalizedName, name.normalize('NFD')])];
+  if (unicodeForms.length === 1) return name;
   const { clusterOnly } = ring;
-  if (clusterOnly !== undefined) return forms.find((form) => form === clusterOnly.name) ?? name;
+  if (clusterOnly !== undefined) return unicodeForms.find((form) => form === clusterOnly.name) ?? name;
   const ids = await listClusterIds(await store);
-  return forms.find((form) => ids.includes(ring.clusterIdOf(form))) ?? normalizedName;
+  return unicodeForms.find((form) => ids.includes(ring.getClusterId(form))) ?? normalizedName;
 }
 
 /** Lists the folder ids of all clusters. This needs no key. */
@@ -213,24 +216,24 @@ const schema = z.object({
  * Reads the definition from the newest readable configuration that sets or deletes one. A configuration with
  * only a name, as the command line writes it, leaves the earlier definition in effect.
  *
- * @param before only configurations with a lower number are read. Default: all
+ * @param beforeConfigNumber only configurations with a lower number are read. Default: all
  * @returns undefined if the cluster has no readable configuration
  */
 export async function readClusterDefinition(
   cluster: Cluster,
-  before = Infinity,
+  beforeConfigNumber = Infinity,
 ): Promise<StoredDefinition | undefined> {
   const unreadableVersions: number[] = [];
   let nameOnlyDefinition: StoredDefinition | undefined;
   for (const id of (await listClusterConfigNumbers(cluster)).reverse()) {
-    const number = Number(id);
-    if (number >= before) continue;
+    const configNumber = Number(id);
+    if (configNumber >= beforeConfigNumber) continue;
     const config = await tryReadClusterConfigObject(cluster, id);
     if (config === undefined) {
-      unreadableVersions.push(number);
+      unreadableVersions.push(configNumber);
       continue;
     }
-    const definition = toStoredDefinition(number, config, [...unreadableVersions]);
+    const definition = toStoredDefinition(configNumber, config, [...unreadableVersions]);
     if (definition.removed || definition.definition !== undefined) return definition;
     nameOnlyDefinition ??= definition;
   }
@@ -255,8 +258,8 @@ export async function writeClusterDefinition(
   now: Date,
   expectedConfigNumber?: number,
 ): Promise<number> {
-  if (cluster.ring.clusterIdOf(name) !== cluster.id) {
-    throw badDefinitionError(name, `its folder is ${cluster.ring.clusterIdOf(name)}, not ${cluster.id}`);
+  if (cluster.ring.getClusterId(name) !== cluster.id) {
+    throw badDefinitionError(name, `its folder is ${cluster.ring.getClusterId(name)}, not ${cluster.id}`);
   }
   const buildConfigChange = (number: number): Pick<ConfigObject, 'definition' | 'removed'> =>
     change === 'removed'
@@ -274,16 +277,16 @@ export async function writeClusterDefinition(
     expectedConfigNumber !== ((await readClusterDefinition(cluster))?.number ?? 0)
   )
     throw conflictError(name);
-  const number = newestVersion + 1;
-  if (number > LAST_NUMBER)
+  const nextConfigNumber = newestVersion + 1;
+  if (nextConfigNumber > LAST_NUMBER)
     throw badDefinitionError(name, 'the highest configuration number has been reached');
-  const outcome = await putClusterConfigObject(cluster, number, {
+  const outcome = await putClusterConfigObject(cluster, nextConfigNumber, {
     name,
     created: now.toISOString(),
-    ...buildConfigChange(number),
+    ...buildConfigChange(nextConfigNumber),
   });
   if (outcome === 'exists') throw conflictError(name);
-  return number;
+  return nextConfigNumber;
 }
 
 async function tryReadClusterConfigObject(cluster: Cluster, id: string): Promise<ConfigObject | undefined> {
@@ -347,12 +350,12 @@ export async function listClusterConfigNumbers({
   store,
   id,
 }: Pick<Cluster, 'store' | 'id'>): Promise<string[]> {
-  const configs: string[] = [];
+  const configNumbers: string[] = [];
   for await (const { name } of listWithinMemoryLimit(store.storage, `${clusterPrefix(id)}config/`)) {
     const parsedName = parseObjectName(name);
-    if (parsedName.kind === 'config') configs.push(parsedName.id);
+    if (parsedName.kind === 'config') configNumbers.push(parsedName.id);
   }
-  return configs.sort();
+  return configNumbers.sort();
 }
 
 /** @throws `object.missing`, and the errors of {@link decryptClusterConfigObject} */
@@ -368,21 +371,21 @@ export async function readClusterConfigObject(cluster: Cluster, id: string): Pro
  *   `key.epoch`
  */
 function decryptClusterConfigObject(cluster: Cluster, id: string, bytes: Uint8Array): ConfigObject {
-  const object = clusterConfigObjectName(cluster.id, Number(id));
+  const objectName = clusterConfigObjectName(cluster.id, Number(id));
   const plaintext = decryptObject(
     cluster.ring,
     cluster.id,
     { magic: 'KLG', kind: 'config', id },
     bytes,
-    object,
+    objectName,
   );
   const { format: _, ...config } = parseJsonWithSchema(
     schema,
     plaintext,
-    object,
+    objectName,
     "is not a cluster's configuration",
   );
-  requireClusterNameMatchesFolder(cluster.ring, cluster.id, config.name, object);
+  requireClusterNameMatchesFolder(cluster.ring, cluster.id, config.name, objectName);
   return config;
 }
 
@@ -405,9 +408,9 @@ export async function putClusterConfigObject(
   number: number,
   config: ConfigObject,
 ): Promise<'created' | 'exists'> {
-  const object = clusterConfigObjectName(cluster.id, number);
-  requireClusterNameMatchesFolder(cluster.ring, cluster.id, config.name, object);
-  const id = object.slice(object.lastIndexOf('/') + 1);
+  const objectName = clusterConfigObjectName(cluster.id, number);
+  requireClusterNameMatchesFolder(cluster.ring, cluster.id, config.name, objectName);
+  const id = objectName.slice(objectName.lastIndexOf('/') + 1);
   const plaintext = new TextEncoder().encode(JSON.stringify({ format: 1, ...config }));
   const parts = encryptObject(cluster.ring, cluster.id, { magic: 'KLG', kind: 'config', id }, [plaintext]);
   const size = parts.reduce((sum, part) => sum + part.length, 0);
@@ -416,7 +419,7 @@ export async function putClusterConfigObject(
       config.name,
       `it has ${size} bytes after compression, and at most ${MAX_CONFIG_BYTES} are allowed`,
     );
-  return putObject(cluster.store, object, parts);
+  return putObject(cluster.store, objectName, parts);
 }
 
 /** An object that needs a newer program or key does not count as damaged. */

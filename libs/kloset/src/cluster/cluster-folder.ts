@@ -38,7 +38,7 @@ export function clusterById(store: Store, ring: KeyRing, id: string): Cluster {
 
 /** @throws `key.wrong-cluster` when the key is another cluster's. */
 export function clusterByName(store: Store, ring: KeyRing, name: string): Cluster {
-  return { store, ring, id: ring.clusterIdOf(name) };
+  return { store, ring, id: ring.getClusterId(name) };
 }
 
 interface StoredClass {
@@ -99,25 +99,25 @@ export async function listClusterObjects(
   { store, id }: Pick<Cluster, 'store' | 'id'>,
   signal?: AbortSignal,
 ): Promise<ClusterListing> {
-  const { add, listing } = createListingBuilder();
+  const { add, buildListing } = createListingBuilder();
   for await (const object of listWithinMemoryLimit(store.storage, clusterPrefix(id), { signal })) {
     add(object, parseObjectName(object.name));
   }
-  return listing();
+  return buildListing();
 }
 
 /** Builds a {@link ClusterListing} from objects that the caller lists. */
 export function createListingBuilder(): {
   /** Call this for each object in the cluster's folder. */
   readonly add: (object: ObjectInfo, name: ParsedName) => void;
-  readonly listing: () => ClusterListing;
+  readonly buildListing: () => ClusterListing;
 } {
-  const chunks = new Map<string, number>();
+  const chunkSizesByDigest = new Map<string, number>();
   const storageClassesByChunk = new Map<string, StoredClass>();
-  const tables = new Map<string, number>();
+  const tableSizesByDigest = new Map<string, number>();
   const snapshots: string[] = [];
-  const notes: string[] = [];
-  const configs: string[] = [];
+  const damageNoteIds: string[] = [];
+  const configIds: string[] = [];
   const recordWriteTimes = new Map<string, Date>();
   const deletionLists = new Map<string, Date>();
   const rootCopyWriteTimes = new Map<string, Date>();
@@ -126,33 +126,33 @@ export function createListingBuilder(): {
   const addObject = (object: ObjectInfo, name: ParsedName): void => {
     bytes += object.size;
     if (name.kind === 'chunk') {
-      chunks.set(name.id, object.size);
+      chunkSizesByDigest.set(name.id, object.size);
       const { storageClass, modified } = object;
       if (storageClass !== undefined) storageClassesByChunk.set(name.id, { storageClass, modified });
-    } else if (name.kind === 'table') tables.set(name.id, object.size);
+    } else if (name.kind === 'table') tableSizesByDigest.set(name.id, object.size);
     else if (name.kind === 'snapshot') {
       snapshots.push(name.id);
       recordWriteTimes.set(name.id, object.modified);
-    } else if (name.kind === 'note') notes.push(name.id);
-    else if (name.kind === 'config') configs.push(name.id);
+    } else if (name.kind === 'note') damageNoteIds.push(name.id);
+    else if (name.kind === 'config') configIds.push(name.id);
     else if (name.kind === 'doomed') deletionLists.set(name.id, object.modified);
     else if (name.kind === 'roots') rootCopyWriteTimes.set(name.id, object.modified);
     else if (name.kind in markers) markers[name.kind as MarkerKind].push(name.id);
   };
   const buildListing = (): ClusterListing => ({
-    chunks,
+    chunks: chunkSizesByDigest,
     classes: storageClassesByChunk,
-    tables,
+    tables: tableSizesByDigest,
     snapshots: snapshots.sort(),
     arrivals: recordWriteTimes,
     markers,
     deletionLists,
-    notes: notes.sort(),
-    configs: configs.sort(),
+    notes: damageNoteIds.sort(),
+    configs: configIds.sort(),
     roots: rootCopyWriteTimes,
     bytes,
   });
-  return { add: addObject, listing: buildListing };
+  return { add: addObject, buildListing };
 }
 
 /**

@@ -37,8 +37,8 @@ export async function writeMonitoringRecord(
   content: object,
 ): Promise<void> {
   const ids = await listRecordIds(cluster, topic);
-  let number = computeNextNumber(ids);
-  while (!(await createRecordIfAbsent(cluster, topic, number, content))) number++;
+  let recordNumber = computeNextNumber(ids);
+  while (!(await createRecordIfAbsent(cluster, topic, recordNumber, content))) recordNumber++;
   await deleteOldRecords(cluster, ids);
 }
 
@@ -59,12 +59,12 @@ export async function updateMonitoringRecord(
     const currentRecord = await readNewestIntactRecord(cluster, ids);
     const content = update(currentRecord);
     if (content === undefined) return currentRecord;
-    const number = computeNextNumber(ids);
-    if (await createRecordIfAbsent(cluster, topic, number, content)) {
+    const recordNumber = computeNextNumber(ids);
+    if (await createRecordIfAbsent(cluster, topic, recordNumber, content)) {
       await deleteOldRecords(cluster, ids);
       return content;
     }
-    ids.push(formatRecordId(topic, number));
+    ids.push(formatRecordId(topic, recordNumber));
   }
 }
 
@@ -75,7 +75,7 @@ async function readNewestIntactRecord(cluster: Cluster, ids: readonly string[]):
     try {
       return parseJson(
         await readObject(store, name, RECORD_BYTES, (bytes) =>
-          decryptObject(ring, folder, recordKind(id), bytes, name),
+          decryptObject(ring, folder, buildRecordMetadataKind(id), bytes, name),
         ),
       );
     } catch (error) {
@@ -89,11 +89,13 @@ async function readNewestIntactRecord(cluster: Cluster, ids: readonly string[]):
 async function createRecordIfAbsent(
   { store, ring, id: folder }: Cluster,
   topic: MonitoringTopic,
-  number: number,
+  recordNumber: number,
   content: object,
 ): Promise<boolean> {
-  const id = formatRecordId(topic, number);
-  const parts = encryptObject(ring, folder, recordKind(id), [Buffer.from(JSON.stringify(content))]);
+  const id = formatRecordId(topic, recordNumber);
+  const parts = encryptObject(ring, folder, buildRecordMetadataKind(id), [
+    Buffer.from(JSON.stringify(content)),
+  ]);
   return (await store.storage.put(monitoringPrefix(folder) + id, parts)) === 'created';
 }
 
@@ -112,8 +114,8 @@ function computeNextNumber(ids: readonly string[]): number {
   return Number(ids.at(-1)?.slice(-DIGITS) ?? 0) + 1;
 }
 
-function formatRecordId(topic: MonitoringTopic, number: number): string {
-  return `${topic}-${String(number).padStart(DIGITS, '0')}`;
+function formatRecordId(topic: MonitoringTopic, recordNumber: number): string {
+  return `${topic}-${String(recordNumber).padStart(DIGITS, '0')}`;
 }
 
 async function listRecordIds({ store, id: folder }: Cluster, topic: MonitoringTopic): Promise<string[]> {
@@ -125,6 +127,6 @@ async function listRecordIds({ store, id: folder }: Cluster, topic: MonitoringTo
   return ids.sort();
 }
 
-function recordKind(id: string): MetadataKind {
+function buildRecordMetadataKind(id: string): MetadataKind {
   return { magic: 'KLN', kind: 'monitoring', id };
 }

@@ -19,7 +19,7 @@ export async function requireKnownClusterName(
   name: string | undefined,
 ): Promise<void> {
   if (name === undefined) return;
-  const clusterId = ring.clusterIdOf(await resolveClusterName(store, ring, name));
+  const clusterId = ring.getClusterId(await resolveClusterName(store, ring, name));
   const ids = await listClusterIds(store);
   if (ids.length > 0 && !ids.includes(clusterId)) throw await noSuchClusterError(store, ring, name);
 }

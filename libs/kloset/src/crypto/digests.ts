@@ -30,9 +30,9 @@ export const TRAILER_BYTES = 32;
  * protect against tampering; the encryption or signature inside the object does.
  */
 export function appendChecksumTrailer(parts: readonly Uint8Array[]): Uint8Array[] {
-  const digest = createHash('sha256');
-  for (const part of parts) digest.update(part);
-  return [...parts, digest.digest()];
+  const hasher = createHash('sha256');
+  for (const part of parts) hasher.update(part);
+  return [...parts, hasher.digest()];
 }
 
 /**

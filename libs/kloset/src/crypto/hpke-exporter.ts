@@ -58,10 +58,10 @@ function computeKeySchedule(suite: HpkeSuite, sharedSecret: Uint8Array, info: Ui
 
   const pskIdHash = labeledExtract(suiteId, EMPTY, 'psk_id_hash', EMPTY);
   const infoHash = labeledExtract(suiteId, EMPTY, 'info_hash', info);
-  const schedule = Buffer.concat([Buffer.of(MODE_BASE), pskIdHash, infoHash]);
+  const keyScheduleContext = Buffer.concat([Buffer.of(MODE_BASE), pskIdHash, infoHash]);
   const secret = labeledExtract(suiteId, sharedSecret, 'secret', EMPTY);
   const expand = (label: string, length: number): Uint8Array =>
-    labeledExpand(suiteId, secret, label, schedule, length);
+    labeledExpand(suiteId, secret, label, keyScheduleContext, length);
   return { suiteId, expand };
 }
 

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { lengthPrefixed } from './object-context.ts';
+import { joinLengthPrefixed } from './object-context.ts';
 
 const fields = fc.array(fc.uint8Array({ maxLength: 6 }), { maxLength: 5 });
 
@@ -8,13 +8,13 @@ describe('length-prefixed fields', () => {
     fc.assert(
       fc.property(fields, fields, (left, right) => {
         const sameFields = JSON.stringify(left) === JSON.stringify(right);
-        expect(lengthPrefixed(...left).equals(lengthPrefixed(...right))).toBe(sameFields);
+        expect(joinLengthPrefixed(...left).equals(joinLengthPrefixed(...right))).toBe(sameFields);
       }),
     );
   });
 
   it('preserve the boundaries between fields', () => {
-    expect(lengthPrefixed('ab', 'c')).not.toEqual(lengthPrefixed('a', 'bc'));
-    expect(lengthPrefixed('ab').toString('hex')).toBe('000000026162');
+    expect(joinLengthPrefixed('ab', 'c')).not.toEqual(joinLengthPrefixed('a', 'bc'));
+    expect(joinLengthPrefixed('ab').toString('hex')).toBe('000000026162');
   });
 });

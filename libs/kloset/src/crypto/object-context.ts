@@ -24,7 +24,7 @@ export interface ObjectContext {
 const HEX_ID = /^[0-9a-f]{32}$/;
 
 /**
- * The bytes that are authenticated for a context: seven length-prefixed fields (see {@link lengthPrefixed}).
+ * The bytes that are authenticated for a context: seven length-prefixed fields (see {@link joinLengthPrefixed}).
  *
  * 1. the text `etcd-kloset/v1/context`
  * 2. the format version, 4 bytes, big-endian
@@ -35,7 +35,7 @@ const HEX_ID = /^[0-9a-f]{32}$/;
  * 7. the key epoch, 4 bytes, big-endian
  */
 export function encodeContext(context: ObjectContext): Uint8Array {
-  return lengthPrefixed(
+  return joinLengthPrefixed(
     'etcd-kloset/v1/context',
     encodeU32(context.format),
     toIdBytes(context.store),
@@ -86,7 +86,7 @@ export function decryptionError(context: ObjectContext, cause?: unknown): Kloset
  * Inputs for hashing, key derivation and authentication are built with this function and start with a label
  * for their purpose, so bytes made for one purpose are never valid for another.
  */
-export function lengthPrefixed(...fields: readonly (string | Uint8Array)[]): Buffer {
+export function joinLengthPrefixed(...fields: readonly (string | Uint8Array)[]): Buffer {
   const parts: Uint8Array[] = [];
   for (const field of fields) {
     const bytes = typeof field === 'string' ? Buffer.from(field, 'utf8') : field;
@@ -124,7 +124,7 @@ export function deriveKey(
   fields: readonly (string | Uint8Array)[] = [],
   salt: Uint8Array = NO_SALT,
 ): Uint8Array {
-  const info = lengthPrefixed(`etcd-kloset/v1/${purpose}`, ...fields);
+  const info = joinLengthPrefixed(`etcd-kloset/v1/${purpose}`, ...fields);
   let importedKey = importedKeys.get(key);
   if (importedKey === undefined) importedKeys.set(key, (importedKey = createSecretKey(key)));
   return new Uint8Array(hkdfSync('sha256', importedKey, salt, info, KEY_BYTES));

@@ -1,6 +1,6 @@
 import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
 import { KlosetStoreError } from '../errors.ts';
-import { encodeContext, lengthPrefixed, type ObjectContext } from './object-context.ts';
+import { encodeContext, joinLengthPrefixed, type ObjectContext } from './object-context.ts';
 
 export const SIGNATURE_BYTES = 64;
 
@@ -62,5 +62,5 @@ function importPrivateKey(signingKey: Uint8Array): KeyObject {
 }
 
 function buildSignedBytes(context: ObjectContext, body: Uint8Array): Uint8Array {
-  return lengthPrefixed('etcd-kloset/v1/keeper', encodeContext(context), body);
+  return joinLengthPrefixed('etcd-kloset/v1/keeper', encodeContext(context), body);
 }

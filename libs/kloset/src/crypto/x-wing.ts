@@ -85,13 +85,21 @@ export function xWingEncapsulate(publicKey: XWingPublicKey): {
   sharedSecret: Uint8Array;
   encapsulation: Uint8Array;
 } {
-  const mlKem = crypto.encapsulate(publicKey.mlKem);
-  const ephemeral = crypto.generateKeyPairSync('x25519');
-  const ephemeralPublic = exportRawPublicKey(ephemeral.publicKey, DER.x25519Public);
-  const x25519 = crypto.diffieHellman({ privateKey: ephemeral.privateKey, publicKey: publicKey.x25519 });
+  const mlKemEncapsulation = crypto.encapsulate(publicKey.mlKem);
+  const ephemeralKeyPair = crypto.generateKeyPairSync('x25519');
+  const ephemeralPublic = exportRawPublicKey(ephemeralKeyPair.publicKey, DER.x25519Public);
+  const x25519Secret = crypto.diffieHellman({
+    privateKey: ephemeralKeyPair.privateKey,
+    publicKey: publicKey.x25519,
+  });
   return {
-    sharedSecret: combineSharedSecrets(mlKem.sharedKey, x25519, ephemeralPublic, publicKey.x25519Bytes),
-    encapsulation: Buffer.concat([mlKem.ciphertext, ephemeralPublic]),
+    sharedSecret: combineSharedSecrets(
+      mlKemEncapsulation.sharedKey,
+      x25519Secret,
+      ephemeralPublic,
+      publicKey.x25519Bytes,
+    ),
+    encapsulation: Buffer.concat([mlKemEncapsulation.ciphertext, ephemeralPublic]),
   };
 }
 
@@ -104,8 +112,11 @@ export function xWingEncapsulate(publicKey: XWingPublicKey): {
 export function xWingDecapsulate(privateKey: XWingPrivateKey, encapsulation: Uint8Array): Uint8Array {
   requireLength('an X-Wing encapsulation', encapsulation, X_WING.encapsulationBytes);
   const ephemeralPublic = encapsulation.subarray(ML_KEM_CIPHERTEXT_BYTES);
-  const mlKem = crypto.decapsulate(privateKey.mlKem, encapsulation.subarray(0, ML_KEM_CIPHERTEXT_BYTES));
-  const x25519 = crypto.diffieHellman({
+  const mlKemSecret = crypto.decapsulate(
+    privateKey.mlKem,
+    encapsulation.subarray(0, ML_KEM_CIPHERTEXT_BYTES),
+  );
+  const x25519Secret = crypto.diffieHellman({
     privateKey: privateKey.x25519,
     // This runs for every chunk, and OpenSSL imports JWK ten times faster than DER.
     publicKey: crypto.createPublicKey({
@@ -113,7 +124,7 @@ export function xWingDecapsulate(privateKey: XWingPrivateKey, encapsulation: Uin
       format: 'jwk',
     }),
   });
-  return combineSharedSecrets(mlKem, x25519, ephemeralPublic, privateKey.x25519PublicBytes);
+  return combineSharedSecrets(mlKemSecret, x25519Secret, ephemeralPublic, privateKey.x25519PublicBytes);
 }
 
 function combineSharedSecrets(

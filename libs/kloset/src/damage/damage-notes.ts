@@ -106,7 +106,7 @@ export async function removeRepairedFromDamageNotes(
       if (stillDamaged.length > 0)
         await putDamageNote(cluster, { type: 'damaged', objects: stillDamaged }, now);
       await cluster.store.storage.delete(damageNoteName(cluster.id, id));
-      await cluster.store.cache?.forget(damageNoteName(cluster.id, id));
+      await cluster.store.cache?.evict(damageNoteName(cluster.id, id));
     } catch (error) {
       // Ignore object and storage errors, because an outdated note only makes the next backup store some data again.
       if (!isObjectError(error) && !isStorageError(error)) throw error;

@@ -121,7 +121,7 @@ describe('a replacement object', () => {
     };
     const cold = { ...cluster, store: { ...test.store, storage } };
     expect(await activeReplacements(cold)).toEqual([]);
-    const spared = await readActiveReplacements(cold, [original.digest], { orFrozen: true });
+    const spared = await readActiveReplacements(cold, [original.digest], { treatFrozenAsLost: true });
     expect([...spared.keys()]).toEqual([original.digest]);
   });
 

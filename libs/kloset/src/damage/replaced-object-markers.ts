@@ -15,7 +15,7 @@ import {
   type Marker,
   MAX_MARKER_BYTES,
   parseUnverifiedMarker,
-  putMarker,
+  putMarkerUnlessValidExists,
   readValidMarkers,
   replaceMarker,
 } from '../markers/markers.ts';
@@ -78,7 +78,8 @@ export async function putReplacementMarker(
  * @throws `key.needs-keeper`; StorageError
  */
 export async function recordNoReplacement(cluster: Cluster, lostDigest: string, now: Date): Promise<void> {
-  if ((await putMarker(cluster, 'replaced', lostDigest, NO_REPLACEMENT, now)) === 'created') return;
+  if ((await putMarkerUnlessValidExists(cluster, 'replaced', lostDigest, NO_REPLACEMENT, now)) === 'created')
+    return;
   // The existing marker names a replacement, which is now lost too.
   if ((await readActiveReplacements(cluster, [lostDigest])).has(lostDigest))
     await putReplacementMarker(cluster, lostDigest, NO_REPLACEMENT, now);
@@ -93,23 +94,23 @@ interface ReplacementOptions {
   /** Read only the replacements of these objects, and the replacements of those replacements. Default: all replacements. */
   readonly needs?: readonly Pick<NeededObject, 'digest'>[] | undefined;
   /** Also return a replacement if the original is in cold storage and cannot be verified. Default: false. */
-  readonly orFrozen?: boolean | undefined;
+  readonly treatFrozenAsLost?: boolean | undefined;
 }
 
 /**
  * Returns the replacements that are in effect. It reads each marked original to confirm that it is lost.
  *
- * @param replaced the marked digests from a listing. Results are cached for as long as the same array is
+ * @param markedDigests the marked digests from a listing. Results are cached for as long as the same array is
  * passed
  */
 export async function readActiveReplacements(
   cluster: Cluster,
-  replaced: readonly string[],
+  markedDigests: readonly string[],
   options: ReplacementOptions = {},
 ): Promise<Replacements> {
   const loadMarker = async (digest: string): Promise<Marker | undefined> =>
     (await readValidMarkers(cluster, 'replaced', [digest])).get(digest);
-  return findActiveReplacements(cluster, replaced, loadMarker, options);
+  return findActiveReplacements(cluster, markedDigests, loadMarker, options);
 }
 
 /**
@@ -149,28 +150,29 @@ async function listReplacementMarkerIds(
 
 async function findActiveReplacements(
   cluster: Pick<Cluster, 'store' | 'id'>,
-  replaced: readonly string[],
+  markedDigests: readonly string[],
   loadMarker: (digest: string) => Promise<Marker | undefined>,
-  { needs, orFrozen = false }: ReplacementOptions,
+  { needs, treatFrozenAsLost = false }: ReplacementOptions,
 ): Promise<Replacements> {
   const activeReplacements = new Map<string, Replacement>();
-  const unvisitedDigests = new Set(replaced);
+  const unvisitedDigests = new Set(markedDigests);
   const takeUnvisited = (digests: readonly string[]): string[] =>
     digests.filter((digest) => unvisitedDigests.delete(digest));
   let nextDigests =
-    unvisitedDigests.size === 0 ? [] : takeUnvisited(needs?.map(({ digest }) => digest) ?? replaced);
+    unvisitedDigests.size === 0 ? [] : takeUnvisited(needs?.map(({ digest }) => digest) ?? markedDigests);
   while (nextDigests.length > 0) {
-    const replacements = await mapConcurrently(nextDigests, READ_CONCURRENCY, async (digest) => {
-      const marker = await cachePerListing(replaced, `mark ${digest}`, () => loadMarker(digest));
+    const replacementDigestLists = await mapConcurrently(nextDigests, READ_CONCURRENCY, async (digest) => {
+      const marker = await cachePerListing(markedDigests, `mark ${digest}`, () => loadMarker(digest));
       const replacement = marker && parseReplacement(marker);
       if (replacement === undefined) return [];
       const isOriginalLost =
-        (await isMissingOrCorruptCached(cluster, replaced, { kind: replacement.kind, digest })) ?? orFrozen;
+        (await isMissingOrCorruptCached(cluster, markedDigests, { kind: replacement.kind, digest })) ??
+        treatFrozenAsLost;
       if (!isOriginalLost) return [];
       activeReplacements.set(digest, replacement);
       return listReplacementObjects(replacement).map((each) => each.digest);
     });
-    nextDigests = takeUnvisited(replacements.flat());
+    nextDigests = takeUnvisited(replacementDigestLists.flat());
   }
   return activeReplacements;
 }
@@ -181,15 +183,17 @@ const READ_CONCURRENCY = 8;
  * Returns those of `chunks` that are still lost. A chunk in cold storage cannot be verified and counts as
  * lost.
  *
- * @param replaced as for {@link readActiveReplacements}
+ * @param markedDigests as for {@link readActiveReplacements}
  */
 export async function findStillLostChunks(
   cluster: Pick<Cluster, 'store' | 'id'>,
-  replaced: readonly string[],
+  markedDigests: readonly string[],
   chunks: readonly string[],
 ): Promise<ReadonlySet<string>> {
   const lostDigestLists = await mapConcurrently(chunks, READ_CONCURRENCY, async (digest) =>
-    (await isMissingOrCorruptCached(cluster, replaced, { kind: 'chunk', digest })) === false ? [] : [digest],
+    (await isMissingOrCorruptCached(cluster, markedDigests, { kind: 'chunk', digest })) === false
+      ? []
+      : [digest],
   );
   return new Set(lostDigestLists.flat());
 }
@@ -197,23 +201,23 @@ export async function findStillLostChunks(
 /** Returns the marked objects that are intact again, whose markers are therefore obsolete. */
 export async function findRestoredOriginals(
   cluster: Pick<Cluster, 'store' | 'id'>,
-  replaced: readonly string[],
+  markedDigests: readonly string[],
 ): Promise<ReadonlySet<string>> {
-  const intactDigestLists = await mapConcurrently(replaced, READ_CONCURRENCY, async (digest) => {
-    const lostChecks = [await isMissingOrCorruptCached(cluster, replaced, { kind: 'chunk', digest })];
-    if (lostChecks[0] === true)
-      lostChecks.push(await isMissingOrCorruptCached(cluster, replaced, { kind: 'table', digest }));
-    return lostChecks.includes(false) ? [digest] : [];
+  const intactDigestLists = await mapConcurrently(markedDigests, READ_CONCURRENCY, async (digest) => {
+    const isLostResults = [await isMissingOrCorruptCached(cluster, markedDigests, { kind: 'chunk', digest })];
+    if (isLostResults[0] === true)
+      isLostResults.push(await isMissingOrCorruptCached(cluster, markedDigests, { kind: 'table', digest }));
+    return isLostResults.includes(false) ? [digest] : [];
   });
   return new Set(intactDigestLists.flat());
 }
 
 function isMissingOrCorruptCached(
   cluster: Pick<Cluster, 'store' | 'id'>,
-  replaced: readonly string[],
+  markedDigests: readonly string[],
   object: Pick<NeededObject, 'kind' | 'digest'>,
 ): Promise<boolean | undefined> {
-  return cachePerListing(replaced, `${object.kind} ${object.digest}`, () =>
+  return cachePerListing(markedDigests, `${object.kind} ${object.digest}`, () =>
     isMissingOrCorrupt(cluster, object),
   );
 }
@@ -348,10 +352,12 @@ function applyReplacementsToChunk(
       remainingDepth - 1,
     );
   }
-  const { rows, plainBytes, firstMain, firstSub, held } = replacement;
-  const liveMap =
-    held === undefined ? chunk.live : remapLiveRowsToReplacement(chunk, Buffer.from(held, 'base64'), rows);
-  if (liveMap?.every((byte) => byte === 0) === true) return [];
+  const { rows, plainBytes, firstMain, firstSub, held: survivingRowBitmap } = replacement;
+  const liveRowBitmap =
+    survivingRowBitmap === undefined
+      ? chunk.live
+      : remapLiveRowsToReplacement(chunk, Buffer.from(survivingRowBitmap, 'base64'), rows);
+  if (liveRowBitmap?.every((byte) => byte === 0) === true) return [];
   const replacementChunk = {
     digest: replacement.chunk.digest,
     objectSize: replacement.chunk.size,
@@ -361,7 +367,7 @@ function applyReplacementsToChunk(
     plainBytes,
     firstMain,
     firstSub,
-    live: liveMap,
+    live: liveRowBitmap,
   };
   return applyReplacementsToChunk(replacementChunk, replacements, tableSizesByDigest, remainingDepth - 1);
 }
@@ -372,12 +378,13 @@ function remapLiveRowsToReplacement(
   survivingRowMap: Uint8Array,
   survivingCount: number,
 ): Uint8Array {
-  const bits = new Uint8Array(Math.ceil(survivingCount / 8));
+  const liveRowBitmap = new Uint8Array(Math.ceil(survivingCount / 8));
   for (let row = 0, targetRow = 0; row < rows && targetRow < survivingCount; row++) {
     const bit = 1 << (row & 7);
     if (((survivingRowMap[row >>> 3] ?? 0) & bit) === 0) continue;
-    if (live === undefined || (live[row >>> 3]! & bit) !== 0) bits[targetRow >>> 3]! |= 1 << (targetRow & 7);
+    if (live === undefined || (live[row >>> 3]! & bit) !== 0)
+      liveRowBitmap[targetRow >>> 3]! |= 1 << (targetRow & 7);
     targetRow++;
   }
-  return bits;
+  return liveRowBitmap;
 }

@@ -99,20 +99,20 @@ export function measureLoss(
   lostChunks: ReadonlySet<string>,
   countRemaining: (chunk: RowChunk) => number = countLiveRows,
 ): Omit<Loss, 'keys' | 'names'> | undefined {
-  const remainingRows = withoutChunks(map, lostChunks).rowChunks.reduce(
+  const remainingRowCount = withoutChunks(map, lostChunks).rowChunks.reduce(
     (sum, chunk) => sum + countRemaining(chunk),
     0,
   );
-  const objects = [
+  const lostChunkDigests = [
     ...map.rowChunks.map(({ digest }) => digest),
     ...map.bucketChunks.map(({ digest }) => digest),
     ...attachments.flatMap(({ chunks }) => chunks),
   ].filter((digest) => lostChunks.has(digest));
   const lostAttachments = attachments.filter(({ chunks }) => chunks.some((digest) => lostChunks.has(digest)));
-  if (objects.length === 0 && remainingRows === rows.total) return undefined;
+  if (lostChunkDigests.length === 0 && remainingRowCount === rows.total) return undefined;
   return {
-    objects: [...new Set(objects)].sort(),
-    rows: rows.total - remainingRows,
+    objects: [...new Set(lostChunkDigests)].sort(),
+    rows: rows.total - remainingRowCount,
     ofRows: rows.total,
     buckets: map.bucketChunks.some(({ digest }) => lostChunks.has(digest)),
     files: lostAttachments.map(({ name }) => name),
@@ -122,13 +122,13 @@ export function measureLoss(
 /** Describes a loss, such as `12 of 5000 rows and the attached file "a.yaml"`. */
 export function describeLoss({
   rows,
-  ofRows,
-  buckets,
+  ofRows: totalRowCount,
+  buckets: areBucketsLost,
   files,
 }: Omit<Loss, 'objects' | 'keys' | 'names'>): string {
   const parts = [
-    ...(rows === 0 ? [] : [`${rows} of ${ofRows} rows`]),
-    ...(buckets ? ['all buckets but `key`, such as those of users and leases'] : []),
+    ...(rows === 0 ? [] : [`${rows} of ${totalRowCount} rows`]),
+    ...(areBucketsLost ? ['all buckets but `key`, such as those of users and leases'] : []),
     ...files.map((name) => `the attached file ${JSON.stringify(name)}`),
   ];
   return joinWithAnd(parts);
@@ -154,10 +154,10 @@ export function decryptLostEtcdKeyNames(
   );
   const description = `the list of lost keys of snapshot ${snapshot}`;
   const reader = new ByteReader(
-    decompressWithSizePrefix(decrypter.open(0, Buffer.from(names.sealed, 'base64')), description),
+    decompressWithSizePrefix(decrypter.decrypt(0, Buffer.from(names.sealed, 'base64')), description),
     description,
   );
-  return Array.from({ length: reader.itemCount(1) }, () => reader.lengthPrefixed());
+  return Array.from({ length: reader.readItemCount(1) }, () => reader.readLengthPrefixed());
 }
 
 function encryptKeyNames(
@@ -169,7 +169,7 @@ function encryptKeyNames(
   let bytes = 0;
   const includedNames = names.slice(0, MAX_NAMES).filter((name) => (bytes += name.length) <= MAX_NAME_BYTES);
   const writer = new ByteWriter(bytes + includedNames.length * 2 + 8).varint(includedNames.length);
-  for (const name of includedNames) writer.lengthPrefixed(name);
+  for (const name of includedNames) writer.writeLengthPrefixed(name);
   const { enc: encapsulatedKey, ciphertexts } = encryptSections(
     ring.dataPublicKey(epoch),
     buildLostKeysContext(ring.store, id, snapshot, epoch),

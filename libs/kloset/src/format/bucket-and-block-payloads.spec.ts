@@ -90,7 +90,7 @@ describe('buckets in a chunk', () => {
       [
         new ByteWriter()
           .varint(1)
-          .lengthPrefixed(Buffer.from('b'))
+          .writeLengthPrefixed(Buffer.from('b'))
           .u64(0n)
           .varint(2 ** 50)
           .finish(),

@@ -27,14 +27,14 @@ export function encodeBlocksPayload(blocks: readonly PlainBlock[]): PayloadSecti
 
 /** @throws KlosetStoreError `object.malformed`. */
 export function decodeBlocksPayload(index: Uint8Array, values: Uint8Array): PlainBlock[] {
-  const reader = new ByteReader(index, 'a chunk of blocks');
-  const content = new ByteReader(values, 'a chunk of blocks');
-  const blocks = Array.from({ length: reader.itemCount(2) }, () => {
-    const number = reader.varint();
-    return { number, bytes: content.raw(reader.varint()) };
+  const indexReader = new ByteReader(index, 'a chunk of blocks');
+  const valuesReader = new ByteReader(values, 'a chunk of blocks');
+  const blocks = Array.from({ length: indexReader.readItemCount(2) }, () => {
+    const blockNumber = indexReader.varint();
+    return { number: blockNumber, bytes: valuesReader.readBytes(indexReader.varint()) };
   });
-  reader.requireEnd();
-  content.requireEnd();
+  indexReader.requireEnd();
+  valuesReader.requireEnd();
   return blocks;
 }
 
@@ -60,10 +60,10 @@ export function encodeBucketsPayload(buckets: readonly PlainBucket[]): PayloadSe
   const index = new ByteWriter().varint(buckets.length);
   const values = new ByteWriter(4096);
   for (const bucket of buckets) {
-    index.lengthPrefixed(bucket.name).u64(bucket.sequence).varint(bucket.rows.length);
+    index.writeLengthPrefixed(bucket.name).u64(bucket.sequence).varint(bucket.rows.length);
     for (const { key, value } of bucket.rows) {
       index.varint(key.length).varint(value.length);
-      values.raw(key).raw(value);
+      values.writeBytes(key).writeBytes(value);
     }
   }
   return { index: index.finish(), values: values.finish() };
@@ -71,18 +71,18 @@ export function encodeBucketsPayload(buckets: readonly PlainBucket[]): PayloadSe
 
 /** @throws KlosetStoreError `object.malformed`. */
 export function decodeBucketsPayload(index: Uint8Array, values: Uint8Array): PlainBucket[] {
-  const reader = new ByteReader(index, 'a chunk of buckets');
-  const content = new ByteReader(values, 'a chunk of buckets');
-  const buckets = Array.from({ length: reader.itemCount(10) }, () => ({
-    name: reader.lengthPrefixed(),
-    sequence: reader.u64(),
-    rows: Array.from({ length: reader.itemCount(2) }, () => {
-      const keySize = reader.varint();
-      const valueSize = reader.varint();
-      return { key: content.raw(keySize), value: content.raw(valueSize) };
+  const indexReader = new ByteReader(index, 'a chunk of buckets');
+  const valuesReader = new ByteReader(values, 'a chunk of buckets');
+  const buckets = Array.from({ length: indexReader.readItemCount(10) }, () => ({
+    name: indexReader.readLengthPrefixed(),
+    sequence: indexReader.u64(),
+    rows: Array.from({ length: indexReader.readItemCount(2) }, () => {
+      const keySize = indexReader.varint();
+      const valueSize = indexReader.varint();
+      return { key: valuesReader.readBytes(keySize), value: valuesReader.readBytes(valueSize) };
     }),
   }));
-  reader.requireEnd();
-  content.requireEnd();
+  indexReader.requireEnd();
+  valuesReader.requireEnd();
   return buckets;
 }

@@ -22,8 +22,8 @@ const item: fc.Arbitrary<Item> = fc.oneof(
 
 function write(out: ByteWriter, [kind, value]: Item): void {
   if (kind === 'u64') out.u64(value);
-  else if (kind === 'raw') out.raw(value);
-  else if (kind === 'lengthPrefixed') out.lengthPrefixed(value);
+  else if (kind === 'raw') out.writeBytes(value);
+  else if (kind === 'lengthPrefixed') out.writeLengthPrefixed(value);
   else out[kind](value as number);
 }
 
@@ -40,7 +40,10 @@ describe('ByteWriter and ByteReader', () => {
         expect(all.length).toBe(length);
         const back = new ByteReader(all, 'a thing');
         for (const [kind, value] of items) {
-          const got = kind === 'raw' ? back.raw(value.length) : back[kind]();
+          const got =
+            kind === 'raw'
+              ? back.readBytes(value.length)
+              : back[kind === 'lengthPrefixed' ? 'readLengthPrefixed' : kind]();
           if (kind === 'raw' || kind === 'lengthPrefixed')
             expect(Buffer.from(got as Uint8Array)).toEqual(Buffer.from(value));
           else expect(got).toBe(value);
@@ -65,8 +68,8 @@ describe('ByteReader on invalid input', () => {
         const back = new ByteReader(noise, 'a thing');
         const result = parseOrReject(() => {
           for (const [kind, value] of items) {
-            if (kind === 'raw') back.raw(value.length);
-            else back[kind]();
+            if (kind === 'raw') back.readBytes(value.length);
+            else back[kind === 'lengthPrefixed' ? 'readLengthPrefixed' : kind]();
           }
         });
         if (result instanceof KlosetStoreError) expect(result.code).toBe('object.malformed');
@@ -81,13 +84,13 @@ describe('ByteReader on invalid input', () => {
     ['a varint of 2^53', () => reader(0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x10).varint()],
     ['a varint that ends early', () => reader(0x80).varint()],
     ['a 32-bit varint that overflows', () => reader(0x80, 0x80, 0x80, 0x80, 0x10).u32Varint()],
-    ['raw bytes that extend past the end', () => reader(1, 2).raw(3)],
-    ['length-prefixed bytes that extend past the end', () => reader(3, 1, 2).lengthPrefixed()],
+    ['raw bytes that extend past the end', () => reader(1, 2).readBytes(3)],
+    ['length-prefixed bytes that extend past the end', () => reader(3, 1, 2).readLengthPrefixed()],
     ['trailing bytes', () => reader(1).requireEnd()],
-    ['a count that exceeds the remaining bytes', () => reader(3, 1, 1).itemCount(1)],
+    ['a count that exceeds the remaining bytes', () => reader(3, 1, 1).readItemCount(1)],
     [
       'a count of items that cannot fit into the remaining bytes',
-      () => reader(2, 1, 2, 3, 4, 5).itemCount(3),
+      () => reader(2, 1, 2, 3, 4, 5).readItemCount(3),
     ],
   ])('rejects %s', async (_, read) => {
     expect(await captureErrorCode(read)).toBe('object.malformed');
@@ -96,8 +99,8 @@ describe('ByteReader on invalid input', () => {
   it('accepts values exactly at the limits and reports where it failed', () => {
     expect(reader(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f).varint()).toBe(MOST);
     expect(reader(0xff, 0xff, 0xff, 0xff, 0x0f).u32Varint()).toBe(2 ** 32 - 1);
-    expect(reader(2, 1, 2, 3, 4, 5, 6).itemCount(3)).toBe(2);
-    expect(reader(0).itemCount(50)).toBe(0);
+    expect(reader(2, 1, 2, 3, 4, 5, 6).readItemCount(3)).toBe(2);
+    expect(reader(0).readItemCount(50)).toBe(0);
     const read = parseOrReject(() => reader(1, 2).u32());
     expect(read).toMatchObject({
       message: expect.stringContaining('a thing') as string,

@@ -73,7 +73,7 @@ export class ByteReader {
   }
 
   /** Reads a count of items that take at least `minBytesPerEntry` bytes each, and rejects it if they cannot fit. */
-  itemCount(minBytesPerEntry: number): number {
+  readItemCount(minBytesPerEntry: number): number {
     const value = this.varint();
     if (value * minBytesPerEntry > this.remaining)
       throw this.malformedError('a count exceeds the remaining data');
@@ -81,7 +81,7 @@ export class ByteReader {
   }
 
   /** Returns the next `length` bytes as a view of the input, not a copy. */
-  raw(length: number): Uint8Array {
+  readBytes(length: number): Uint8Array {
     this.#requireBytes(length);
     const bytes = this.#bytes.subarray(this.#position, this.#position + length);
     this.#position += length;
@@ -96,8 +96,8 @@ export class ByteReader {
     return offset;
   }
 
-  lengthPrefixed(): Uint8Array {
-    return this.raw(this.varint());
+  readLengthPrefixed(): Uint8Array {
+    return this.readBytes(this.varint());
   }
 
   /** @throws if unread bytes remain, because no format allows trailing data. */
@@ -160,7 +160,7 @@ export class ByteWriter {
     return this;
   }
 
-  raw(bytes: Uint8Array): this {
+  writeBytes(bytes: Uint8Array): this {
     this.#reserve(bytes.length);
     this.#bytes.set(bytes, this.#length);
     this.#length += bytes.length;
@@ -168,8 +168,8 @@ export class ByteWriter {
   }
 
   /** Writes the length as a varint, followed by the bytes. */
-  lengthPrefixed(bytes: Uint8Array): this {
-    return this.varint(bytes.length).raw(bytes);
+  writeLengthPrefixed(bytes: Uint8Array): this {
+    return this.varint(bytes.length).writeBytes(bytes);
   }
 
   /** Returns a view of the written bytes. The writer must not be used afterwards. */

@@ -4,7 +4,13 @@
  * The folders `0-recent/` and `0-index/` sort before every timestamp, so a listing of the ordinary segments skips them
  * without any cost.
  */
-import { newTimestampedId, getSegmentId, getIdSuffix, parseIdTime, timestampPrefix } from './object-names.ts';
+import {
+  newTimestampedId,
+  getSegmentId,
+  getIdSuffix,
+  parseIdTime,
+  getIdMillisecondPrefix,
+} from './object-names.ts';
 
 export const RECENT_FOLDER = '0-recent/';
 export const INDEX_FOLDER = '0-index/';
@@ -37,7 +43,7 @@ const RETRACTION_DIGITS = 'ffff';
 
 export function newRetractionId(now: Date): string {
   const id = newTimestampedId(now);
-  return timestampPrefix(id) + RETRACTION_DIGITS + getIdSuffix(id).slice(RETRACTION_DIGITS.length);
+  return getIdMillisecondPrefix(id) + RETRACTION_DIGITS + getIdSuffix(id).slice(RETRACTION_DIGITS.length);
 }
 
 /** Whether an id looks like the id of a retraction. One in 65,536 other segment ids matches by chance. */
@@ -68,18 +74,19 @@ const SUFFIX_STEP = 0x9e3779b9;
 /**
  * Derives the suffix of a roll-up's id from its series and batch number. A listing therefore shows which batches have a roll-up.
  *
- * @param isLast whether the series has no later batch
+ * @param isLastInSeries whether the series has no later batch
  */
-function rollUpSuffix({ series, number }: Batch, isLast: boolean): string {
-  const suffix = Number.parseInt(getIdSuffix(series), 16) + (2 * number + (isLast ? 2 : 1)) * SUFFIX_STEP;
+function rollUpSuffix({ series, number }: Batch, isLastInSeries: boolean): string {
+  const suffix =
+    Number.parseInt(getIdSuffix(series), 16) + (2 * number + (isLastInSeries ? 2 : 1)) * SUFFIX_STEP;
   return (suffix % 2 ** 32).toString(16).padStart(8, '0');
 }
 
 /** @param recentSegmentId the id of the recent segment whose time the roll-up gets */
-export function rollUpId(recentSegmentId: string, isLast: boolean): string {
+export function rollUpId(recentSegmentId: string, isLastInSeries: boolean): string {
   return (
-    timestampPrefix(getSegmentId(recentSegmentId)) +
-    rollUpSuffix(parseBatchFromRecentId(recentSegmentId), isLast)
+    getIdMillisecondPrefix(getSegmentId(recentSegmentId)) +
+    rollUpSuffix(parseBatchFromRecentId(recentSegmentId), isLastInSeries)
   );
 }
 

@@ -28,17 +28,17 @@ export function compress(bytes: Uint8Array, level = 3): Buffer {
 
 /** @param size the exact size of the output. It stops a malicious frame from exhausting memory. */
 export function decompress(bytes: Uint8Array, size: number): Buffer {
-  return requireDecompressedSize(zstdDecompressSync(bytes, decompressOptions(size)), size);
+  return requireDecompressedSize(zstdDecompressSync(bytes, buildDecompressOptions(size)), size);
 }
 
 const decompressInPool = promisify(zstdDecompress);
 
 /** Like {@link decompress}, but runs in Node's thread pool. */
 export async function decompressAsync(bytes: Uint8Array, size: number): Promise<Buffer> {
-  return requireDecompressedSize(await decompressInPool(bytes, decompressOptions(size)), size);
+  return requireDecompressedSize(await decompressInPool(bytes, buildDecompressOptions(size)), size);
 }
 
-function decompressOptions(size: number): { maxOutputLength: number; chunkSize: number } {
+function buildDecompressOptions(size: number): { maxOutputLength: number; chunkSize: number } {
   // Without some slack, zlib allocates a second buffer only to find that no output remains.
   return { maxOutputLength: Math.max(1, size), chunkSize: clampBufferSize(size + 64) };
 }
@@ -78,9 +78,9 @@ export function prependUncompressedBytesToFrame(plainBytes: Uint8Array, frame: U
     parts.push(header, block);
   }
   const descriptor = frame[MAGIC.length]!;
-  const hasWindow = (descriptor & 0x20) === 0;
-  const sizeBytes = [hasWindow ? 0 : 1, 2, 4, 8][descriptor >>> 6]!;
-  return [...parts, frame.subarray(MAGIC.length + 1 + Number(hasWindow) + sizeBytes)];
+  const hasWindowDescriptor = (descriptor & 0x20) === 0;
+  const contentSizeFieldLength = [hasWindowDescriptor ? 0 : 1, 2, 4, 8][descriptor >>> 6]!;
+  return [...parts, frame.subarray(MAGIC.length + 1 + Number(hasWindowDescriptor) + contentSizeFieldLength)];
 }
 
 /**
@@ -91,12 +91,12 @@ export function prependUncompressedBytesToFrame(plainBytes: Uint8Array, frame: U
  */
 export function splitUncompressedBytesFromFrame(
   joinedBytes: Buffer,
-  [plainBytes, restBytes]: readonly [number, number],
+  [plainLength, frameContentSize]: readonly [number, number],
 ): { readonly plain: Buffer; readonly frame: Buffer } | undefined {
   let offset = JOINED_HEADER.length;
   if (!JOINED_HEADER.equals(joinedBytes.subarray(0, offset))) return undefined;
   const blocks: Buffer[] = [];
-  for (let bytesLeft = plainBytes; bytesLeft > 0; bytesLeft -= MAX_BLOCK) {
+  for (let bytesLeft = plainLength; bytesLeft > 0; bytesLeft -= MAX_BLOCK) {
     const size = Math.min(bytesLeft, MAX_BLOCK);
     if (offset + 3 + size > joinedBytes.length || joinedBytes.readUIntLE(offset, 3) !== size << 3)
       return undefined;
@@ -104,7 +104,7 @@ export function splitUncompressedBytesFromFrame(
   }
   // The descriptor 0x80 declares a four-byte content size.
   const header = Buffer.from([...MAGIC, 0x80, WINDOW, 0, 0, 0, 0]);
-  header.writeUInt32LE(restBytes, JOINED_HEADER.length);
+  header.writeUInt32LE(frameContentSize, JOINED_HEADER.length);
   return { plain: Buffer.concat(blocks), frame: Buffer.concat([header, joinedBytes.subarray(offset)]) };
 }
 

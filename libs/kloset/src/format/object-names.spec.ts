@@ -4,7 +4,7 @@ import {
   clusterPrefix,
   clusterConfigObjectName,
   deletionListName,
-  epochId,
+  formatEpochId,
   epochAnnouncementName,
   generateIdBetween,
   isBackdatedId,
@@ -15,7 +15,7 @@ import {
   parseObjectName,
   rootCopyName,
   snapshotRecordName,
-  timestampPrefix,
+  getIdMillisecondPrefix,
   STORE_FILE,
   tableName,
   parseIdTime,
@@ -44,7 +44,7 @@ describe('a backdated snapshot id', () => {
 describe('an id between two ids of the same millisecond', () => {
   it('sorts between them', () => {
     // Start in the middle of the range. A random id could run out of space on one side.
-    const ids = [`${timestampPrefix(newTimestampedId(TIME))}80000000`];
+    const ids = [`${getIdMillisecondPrefix(newTimestampedId(TIME))}80000000`];
     for (let i = 0; i < 20; i++) {
       ids.push(generateIdBetween(ids.at(-1), undefined)!);
       ids.unshift(generateIdBetween(undefined, ids[0])!);
@@ -54,11 +54,11 @@ describe('an id between two ids of the same millisecond', () => {
     expect(ids.every(isId)).toBe(true);
     expect(ids).toEqual([...ids].sort());
     expect(new Set(ids).size).toBe(42);
-    expect(new Set(ids.map(timestampPrefix)).size).toBe(1);
+    expect(new Set(ids.map(getIdMillisecondPrefix)).size).toBe(1);
   });
 
   it('is undefined if no id is free between them', () => {
-    const stamp = timestampPrefix(newTimestampedId(TIME));
+    const stamp = getIdMillisecondPrefix(newTimestampedId(TIME));
     expect(generateIdBetween(`${stamp}ffffffff`, undefined)).toBeUndefined();
     expect(generateIdBetween(undefined, `${stamp}00000000`)).toBeUndefined();
     expect(generateIdBetween(`${stamp}00000007`, `${stamp}00000008`)).toBeUndefined();
@@ -99,7 +99,7 @@ describe('the name of an object', () => {
             cluster,
             id: digest,
           });
-          const id8 = epochId(number);
+          const id8 = formatEpochId(number);
           expect(parseObjectName(markerName(cluster, 'epoch', id8))).toEqual({
             kind: 'epoch',
             cluster,

@@ -80,10 +80,10 @@ export function markerName(cluster: string, kind: MarkerKind, id: string): strin
 
 /** The name of the store-wide announcement of a key epoch. */
 export function epochAnnouncementName(epoch: number): string {
-  return `${EPOCHS_PREFIX}${epochId(epoch)}`;
+  return `${EPOCHS_PREFIX}${formatEpochId(epoch)}`;
 }
 
-export function epochId(epoch: number): string {
+export function formatEpochId(epoch: number): string {
   return String(epoch).padStart(8, '0');
 }
 
@@ -121,7 +121,7 @@ export function isMergedObjectId(id: string): boolean {
  * @param digits distinguish joined objects that end with the same segment
  */
 export function buildMergedObjectId(lastSegmentId: string, digits: string): string {
-  return `${timestampPrefix(lastSegmentId)}${digits}${JOINED_SUFFIX}`;
+  return `${getIdMillisecondPrefix(lastSegmentId)}${digits}${JOINED_SUFFIX}`;
 }
 
 /** Returns the random suffix of a change-log id. */
@@ -252,7 +252,7 @@ export function isBackdatedId(id: string): boolean {
 }
 
 /** Returns the prefix shared by all ids of the same millisecond. */
-export function timestampPrefix(id: string): string {
+export function getIdMillisecondPrefix(id: string): string {
   return id.slice(0, -DIGITS);
 }
 
@@ -268,11 +268,11 @@ export function generateIdBetween(after: string | undefined, before: string | un
   const availableCount = Math.min(upperBound - lowerBound - 1, STEP);
   if (availableCount < 1) return undefined;
   // Stay close to the given id, to leave the rest of the range for later ids.
-  const digits =
+  const suffixValue =
     after === undefined
       ? upperBound - 1 - randomInt(availableCount)
       : lowerBound + 1 + randomInt(availableCount);
-  return timestampPrefix((after ?? before)!) + digits.toString(16).padStart(DIGITS, '0');
+  return getIdMillisecondPrefix((after ?? before)!) + suffixValue.toString(16).padStart(DIGITS, '0');
 }
 
 function parseSuffix(id: string): number {

@@ -66,10 +66,10 @@ export function parseJsonKeepingUnknownFields<Schema extends z.ZodType>(
 
 /** Whether `parseJson` would reject this input. Writers use it to avoid storing unreadable objects. */
 export function hasTooManyElements(plaintext: Uint8Array): boolean {
-  let delimiters = 0;
+  let delimiterCount = 0;
   for (let offset = 0; plaintext.length > MAX_DELIMITERS && offset < plaintext.length; offset++) {
-    delimiters += isDelimiter[plaintext[offset]!]!;
-    if (delimiters > MAX_DELIMITERS) return true;
+    delimiterCount += isDelimiter[plaintext[offset]!]!;
+    if (delimiterCount > MAX_DELIMITERS) return true;
   }
   return false;
 }

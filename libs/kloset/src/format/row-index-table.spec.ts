@@ -172,7 +172,7 @@ describe('a corrupt table', () => {
       for (const difference of main) out.varint(difference);
       for (const _ of main) out.varint(sub);
       for (const _ of main) out.varint(length);
-      return out.raw(new Uint8Array(main.length * 20)).finish();
+      return out.writeBytes(new Uint8Array(main.length * 20)).finish();
     };
     const section = (encoded: Uint8Array, count: number): TableSection => ({
       ...buildSection(rows),
@@ -207,14 +207,14 @@ describe('a corrupt table', () => {
       new ByteWriter()
         .u8(1)
         .varint(1)
-        .raw(new Uint8Array(32))
+        .writeBytes(new Uint8Array(32))
         .varint(9)
         .varint(count)
         .varint(9)
         .varint(1)
         .varint(0)
         .varint(columnBytes)
-        .raw(new Uint8Array(100))
+        .writeBytes(new Uint8Array(100))
         .finish();
     expect(await captureErrorCode(() => decodeTable(head(2 ** 40, 100)))).toBe('object.malformed');
     expect(await captureErrorCode(() => decodeTable(head(2 ** 40, 2 ** 46)))).toBe('object.malformed');

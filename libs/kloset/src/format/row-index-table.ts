@@ -57,10 +57,10 @@ const VERSION = 1;
 const MAX_SECTIONS = 262_144;
 
 export function encodeTable(sections: readonly TableSection[]): Uint8Array[] {
-  const head = new ByteWriter(64 + sections.length * 64).u8(VERSION).varint(sections.length);
+  const headerWriter = new ByteWriter(64 + sections.length * 64).u8(VERSION).varint(sections.length);
   for (const section of sections) {
-    head
-      .raw(Buffer.from(section.digest, 'hex'))
+    headerWriter
+      .writeBytes(Buffer.from(section.digest, 'hex'))
       .varint(section.objectSize)
       .varint(section.rows)
       .varint(section.plainBytes)
@@ -68,7 +68,7 @@ export function encodeTable(sections: readonly TableSection[]): Uint8Array[] {
       .varint(section.firstSub)
       .varint(section.columns.length);
   }
-  return [head.finish(), ...sections.map((section) => section.columns)];
+  return [headerWriter.finish(), ...sections.map((section) => section.columns)];
 }
 
 export function decodeTable(plaintext: Uint8Array): TableSection[] {
@@ -76,10 +76,10 @@ export function decodeTable(plaintext: Uint8Array): TableSection[] {
   const version = reader.u8();
   if (version > VERSION) throw newerFormatError();
   if (version < VERSION) throw reader.malformedError('its format version is invalid');
-  const count = reader.itemCount(38);
+  const count = reader.readItemCount(38);
   if (count > MAX_SECTIONS) throw reader.malformedError(`it has ${count} sections`);
-  const heads = Array.from({ length: count }, () => ({
-    digest: Buffer.from(reader.raw(32)).toString('hex'),
+  const sectionHeaders = Array.from({ length: count }, () => ({
+    digest: Buffer.from(reader.readBytes(32)).toString('hex'),
     objectSize: reader.varint(),
     rows: reader.varint(),
     plainBytes: reader.varint(),
@@ -87,9 +87,9 @@ export function decodeTable(plaintext: Uint8Array): TableSection[] {
     firstSub: reader.varint(),
     columnBytes: reader.varint(),
   }));
-  const sections = heads.map(({ columnBytes, ...head }) => {
+  const sections = sectionHeaders.map(({ columnBytes, ...head }) => {
     if (head.rows * 23 > columnBytes) throw reader.malformedError('a section is too small for its rows');
-    return { ...head, columns: reader.raw(columnBytes) };
+    return { ...head, columns: reader.readBytes(columnBytes) };
   });
   reader.requireEnd();
   return sections;
@@ -106,7 +106,7 @@ export function encodeColumns(rows: RowColumns, from: number, to: number): Uint8
   for (let i = from; i < to; i++) writer.varint(rows.sub[i]!);
   for (let i = from; i < to; i++) writer.varint(rows.length[i]! * 2 + rows.tombstone[i]!);
   for (let i = from; i < to; i++) writer.u32(rows.crc[i]!);
-  return writer.raw(rows.hash.subarray(from * 16, to * 16)).finish();
+  return writer.writeBytes(rows.hash.subarray(from * 16, to * 16)).finish();
 }
 
 /** @throws KlosetStoreError `object.malformed`, also when rows are not in revision order. */
@@ -119,12 +119,12 @@ export function decodeColumns(section: TableSection): RowColumns {
   if (mainRevision > Number.MAX_SAFE_INTEGER) throw reader.malformedError('a row has a revision above 2^53');
   for (let i = 0; i < section.rows; i++) rows.sub[i] = reader.u32Varint();
   for (let i = 0; i < section.rows; i++) {
-    const packedValue = reader.u32Varint();
-    rows.length[i] = packedValue >>> 1;
-    rows.tombstone[i] = packedValue & 1;
+    const lengthAndTombstoneBit = reader.u32Varint();
+    rows.length[i] = lengthAndTombstoneBit >>> 1;
+    rows.tombstone[i] = lengthAndTombstoneBit & 1;
   }
   for (let i = 0; i < section.rows; i++) rows.crc[i] = reader.u32();
-  rows.hash.set(reader.raw(section.rows * 16));
+  rows.hash.set(reader.readBytes(section.rows * 16));
   reader.requireEnd();
   for (let i = 1; i < section.rows; i++) {
     if (rows.main[i] === rows.main[i - 1] && rows.sub[i]! <= rows.sub[i - 1]!) {

@@ -12,8 +12,8 @@ import { ByteReader } from './byte-reader-writer.ts';
 /** The rows of one chunk, addressed in revision order. */
 export interface DecodedRows {
   readonly count: number;
-  main(row: number): number;
-  sub(row: number): number;
+  mainRevision(row: number): number;
+  subRevision(row: number): number;
   isTombstone(row: number): boolean;
   /** The etcd key, or undefined for a raw row (see `ROW_RAW`). */
   userKey(row: number): Uint8Array | undefined;
@@ -24,15 +24,15 @@ export interface DecodedRows {
   /** The etcd value. It throws unless the values section was read. */
   value(row: number): Uint8Array;
   /** The size of the row's key and value in a bbolt file. */
-  size(row: number): number;
-  keySize(row: number): number;
+  boltRowSize(row: number): number;
+  revisionKeySize(row: number): number;
   /** Writes key and value, as they were in the bbolt file, at `offset` of `output`; returns the offset after them. */
-  write(row: number, output: Uint8Array, offset: number): number;
+  writeBoltRow(row: number, output: Uint8Array, offset: number): number;
 }
 
 /**
  * Decodes the output of `encodeRowsPayload`.
- * @param values undefined if only keys are needed; `value` and `write` then throw.
+ * @param values undefined if only keys are needed; `value` and `writeBoltRow` then throw.
  * @throws KlosetStoreError `object.malformed`.
  */
 export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefined): DecodedRows {
@@ -42,9 +42,9 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
   const mainRevisions = new Float64Array(count);
   const subRevisions = new Uint32Array(count);
   const createRevisions = new Float64Array(count);
-  const version = new Float64Array(count);
-  const lease: bigint[] = [];
-  const valueStart = new Float64Array(count + 1);
+  const versions = new Float64Array(count);
+  const leaseIds: bigint[] = [];
+  const valueOffsets = new Float64Array(count + 1);
   const keys = new ExpandedKeys(count, cursor.keyBytes);
   for (let i = 0; cursor.next(); i++) {
     // All versions of a key are adjacent and share one copy of the key.
@@ -54,11 +54,11 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
     mainRevisions[i] = cursor.main;
     subRevisions[i] = cursor.sub;
     createRevisions[i] = cursor.createRevision;
-    version[i] = cursor.version;
-    lease.push(cursor.lease);
-    valueStart[i + 1] = cursor.valueEnd;
+    versions[i] = cursor.version;
+    leaseIds.push(cursor.lease);
+    valueOffsets[i + 1] = cursor.valueEnd;
   }
-  if (values !== undefined && valueStart[count] !== values.length) throw valuesMismatchError();
+  if (values !== undefined && valueOffsets[count] !== values.length) throw valuesMismatchError();
 
   const indexesInRevisionOrder = sortRowIndexesByRevision(mainRevisions, subRevisions);
   const keyValueFields = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
@@ -66,35 +66,39 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
     const isPut = (flags[i]! & ~ROW_LEASE) === 0;
     keyValueFields.createRevision = isPut ? createRevisions[i]! : 0;
     keyValueFields.modRevision = isPut ? mainRevisions[i]! : 0;
-    keyValueFields.version = isPut ? version[i]! : 0;
-    keyValueFields.lease = lease[i]!;
+    keyValueFields.version = isPut ? versions[i]! : 0;
+    keyValueFields.lease = leaseIds[i]!;
     return keyValueFields;
   };
-  const getKeySize = (i: number) => (flags[i]! & ROW_TOMBSTONE ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE);
-  const getValueSize = (i: number) => valueStart[i + 1]! - valueStart[i]!;
+  const getRevisionKeySize = (i: number) =>
+    flags[i]! & ROW_TOMBSTONE ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
+  const getValueSize = (i: number) => valueOffsets[i + 1]! - valueOffsets[i]!;
   const getValue = (i: number) => {
     if (values === undefined) throw new RangeError('the values of this chunk were not read');
-    return values.subarray(valueStart[i], valueStart[i + 1]);
+    return values.subarray(valueOffsets[i], valueOffsets[i + 1]);
   };
   return {
     count,
-    main: (row) => mainRevisions[indexesInRevisionOrder[row]!]!,
-    sub: (row) => subRevisions[indexesInRevisionOrder[row]!]!,
+    mainRevision: (row) => mainRevisions[indexesInRevisionOrder[row]!]!,
+    subRevision: (row) => subRevisions[indexesInRevisionOrder[row]!]!,
     isTombstone: (row) => (flags[indexesInRevisionOrder[row]!]! & ROW_TOMBSTONE) !== 0,
     userKey: (row) =>
       flags[indexesInRevisionOrder[row]!]! & ROW_RAW
         ? undefined
         : keys.keyOfRow(indexesInRevisionOrder[row]!),
-    lease: (row) => lease[indexesInRevisionOrder[row]!]!,
+    lease: (row) => leaseIds[indexesInRevisionOrder[row]!]!,
     valueSize: (row) => getValueSize(indexesInRevisionOrder[row]!),
     value: (row) => getValue(indexesInRevisionOrder[row]!),
-    keySize: (row) => getKeySize(indexesInRevisionOrder[row]!),
-    size(row) {
+    revisionKeySize: (row) => getRevisionKeySize(indexesInRevisionOrder[row]!),
+    boltRowSize(row) {
       const i = indexesInRevisionOrder[row]!;
-      if (flags[i]! & ROW_RAW) return getKeySize(i) + getValueSize(i);
-      return getKeySize(i) + computeKeyValueSize(readKeyValueFields(i), keys.size(i), getValueSize(i));
+      if (flags[i]! & ROW_RAW) return getRevisionKeySize(i) + getValueSize(i);
+      return (
+        getRevisionKeySize(i) +
+        computeKeyValueSize(readKeyValueFields(i), keys.keySizeOfRow(i), getValueSize(i))
+      );
     },
-    write(row, output, offset) {
+    writeBoltRow(row, output, offset) {
       const i = indexesInRevisionOrder[row]!;
       const writeOffset =
         offset +
@@ -158,9 +162,9 @@ class ExpandedKeys {
 
   /** Appends the current key of `cursor`: the prefix shared with the previous key, then its own suffix. */
   append(cursor: RowCursor): void {
-    const { shared: sharedLength } = cursor;
+    const { sharedPrefixLength: sharedLength } = cursor;
     const start = this.#end;
-    const end = start + sharedLength + cursor.restSize;
+    const end = start + sharedLength + cursor.keySuffixLength;
     if (end > this.#bytes.length) {
       const grownBytes = new Uint8Array(Math.max(end, this.#bytes.length * 2));
       grownBytes.set(this.#bytes);
@@ -178,7 +182,7 @@ class ExpandedKeys {
     this.#ends[row] = this.#end;
   }
 
-  size(row: number): number {
+  keySizeOfRow(row: number): number {
     return this.#ends[row]! - this.#starts[row]!;
   }
 
@@ -222,133 +226,133 @@ export class RowCursor {
   lease = 0n;
   valueStart = 0;
   valueEnd = 0;
-  /** The length of the prefix shared with the previous key. `restSize` is the length of the suffix. */
-  shared = 0;
-  restSize = 0;
+  /** The length of the prefix shared with the previous key. `keySuffixLength` is the length of the suffix. */
+  sharedPrefixLength = 0;
+  keySuffixLength = 0;
 
   readonly #reader: ByteReader;
-  readonly #base: number;
+  readonly #baseRevision: number;
   readonly #columns: readonly ByteReader[];
   readonly #flags: Uint8Array;
-  readonly #prefixes: ByteReader;
-  readonly #suffixes: ByteReader;
-  readonly #keyBytes: ByteReader;
-  readonly #mains: ByteReader;
-  readonly #subs: ByteReader;
-  readonly #creates: ByteReader;
+  readonly #sharedPrefixLengths: ByteReader;
+  readonly #keySuffixLengths: ByteReader;
+  readonly #keySuffixReader: ByteReader;
+  readonly #mainRevisionDeltas: ByteReader;
+  readonly #subRevisions: ByteReader;
+  readonly #createRevisionDeltas: ByteReader;
   readonly #versions: ByteReader;
   readonly #leases: ByteReader;
-  readonly #lengths: ByteReader;
-  #at = 0;
-  #keySize = 0;
-  readonly #rests: Uint8Array;
-  #restAt = 0;
-  #keyBytesLeft: number;
+  readonly #valueLengths: ByteReader;
+  #nextRowIndex = 0;
+  #previousKeySize = 0;
+  readonly #keySuffixes: Uint8Array;
+  #keySuffixOffset = 0;
+  #keyExpansionBudgetBytes: number;
 
   constructor(index: Uint8Array) {
     const reader = new ByteReader(index, 'a chunk');
     this.#reader = reader;
-    this.count = reader.itemCount(1);
-    this.#base = reader.varint();
-    const readNextColumn = () => new ByteReader(reader.lengthPrefixed(), 'a chunk');
-    const flags = readNextColumn();
-    this.#prefixes = readNextColumn();
-    this.#suffixes = readNextColumn();
-    this.#rests = reader.lengthPrefixed();
-    this.#keyBytes = new ByteReader(this.#rests, 'a chunk');
-    this.#mains = readNextColumn();
-    this.#subs = readNextColumn();
-    this.#creates = readNextColumn();
+    this.count = reader.readItemCount(1);
+    this.#baseRevision = reader.varint();
+    const readNextColumn = () => new ByteReader(reader.readLengthPrefixed(), 'a chunk');
+    const flagsColumn = readNextColumn();
+    this.#sharedPrefixLengths = readNextColumn();
+    this.#keySuffixLengths = readNextColumn();
+    this.#keySuffixes = reader.readLengthPrefixed();
+    this.#keySuffixReader = new ByteReader(this.#keySuffixes, 'a chunk');
+    this.#mainRevisionDeltas = readNextColumn();
+    this.#subRevisions = readNextColumn();
+    this.#createRevisionDeltas = readNextColumn();
     this.#versions = readNextColumn();
     this.#leases = readNextColumn();
-    this.#lengths = readNextColumn();
+    this.#valueLengths = readNextColumn();
     reader.requireEnd();
-    this.#flags = flags.raw(this.count);
-    this.#keyBytesLeft = MAX_SHARED_BYTES + index.length;
+    this.#flags = flagsColumn.readBytes(this.count);
+    this.#keyExpansionBudgetBytes = MAX_SHARED_BYTES + index.length;
     this.#columns = [
-      flags,
-      this.#prefixes,
-      this.#suffixes,
-      this.#keyBytes,
-      this.#mains,
-      this.#subs,
-      this.#creates,
+      flagsColumn,
+      this.#sharedPrefixLengths,
+      this.#keySuffixLengths,
+      this.#keySuffixReader,
+      this.#mainRevisionDeltas,
+      this.#subRevisions,
+      this.#createRevisionDeltas,
       this.#versions,
       this.#leases,
-      this.#lengths,
+      this.#valueLengths,
     ];
   }
 
   /** The total size of the key suffixes that have not been read yet. */
   get keyBytes(): number {
-    return this.#keyBytes.remaining;
+    return this.#keySuffixReader.remaining;
   }
 
   /** Whether the current row has a different key than the previous row. */
   get isNewKey(): boolean {
-    return this.restSize > 0 || this.shared < this.#keySize;
+    return this.keySuffixLength > 0 || this.sharedPrefixLength < this.#previousKeySize;
   }
 
   /** Writes the suffix of the current key. */
   writeKeySuffix(output: Uint8Array, offset: number): void {
-    const start = this.#restAt;
+    const start = this.#keySuffixOffset;
     // Suffixes are short, so a loop is faster than a `set` call for each row.
-    for (let i = 0; i < this.restSize; i++) output[offset + i] = this.#rests[start + i]!;
+    for (let i = 0; i < this.keySuffixLength; i++) output[offset + i] = this.#keySuffixes[start + i]!;
   }
 
   /**
    * Overwrites the previous key in `key` with the current one, and verifies that the keys ascend.
    *
-   * @returns the length of their common prefix. It exceeds `shared` if the writer did not use the longest
+   * @returns the length of their common prefix. It exceeds `sharedPrefixLength` if the writer did not use the longest
    * prefix
    */
-  advanceKey(key: Uint8Array, size: number): number {
-    const { shared: sharedLength, restSize } = this;
-    const [keySuffixes, start] = [this.#rests, this.#restAt];
-    const maxLength = Math.min(size - sharedLength, restSize);
+  overwriteWithCurrentKey(key: Uint8Array, previousKeySize: number): number {
+    const { sharedPrefixLength: sharedLength, keySuffixLength } = this;
+    const [keySuffixes, start] = [this.#keySuffixes, this.#keySuffixOffset];
+    const maxLength = Math.min(previousKeySize - sharedLength, keySuffixLength);
     let i = 0;
     while (i < maxLength && key[sharedLength + i] === keySuffixes[start + i]) i++;
     const commonLength = sharedLength + i;
-    if (i < maxLength ? keySuffixes[start + i]! < key[commonLength]! : commonLength < size)
+    if (i < maxLength ? keySuffixes[start + i]! < key[commonLength]! : commonLength < previousKeySize)
       throw this.#reader.malformedError('its keys are not in order');
-    for (; i < restSize; i++) key[sharedLength + i] = keySuffixes[start + i]!;
+    for (; i < keySuffixLength; i++) key[sharedLength + i] = keySuffixes[start + i]!;
     return commonLength;
   }
 
   /** @returns false after the last row */
   next(): boolean {
-    if (this.#at === this.count) {
+    if (this.#nextRowIndex === this.count) {
       for (const column of this.#columns) column.requireEnd();
       return false;
     }
-    const flags = (this.flags = this.#flags[this.#at++]!);
+    const flags = (this.flags = this.#flags[this.#nextRowIndex++]!);
     if (flags > 7 || (flags & ROW_LEASE && flags !== ROW_LEASE))
       throw this.#reader.malformedError('a row has unknown flags');
-    this.#keySize = this.shared + this.restSize;
-    this.shared = this.#prefixes.varint();
-    if (this.shared > this.#keySize)
+    this.#previousKeySize = this.sharedPrefixLength + this.keySuffixLength;
+    this.sharedPrefixLength = this.#sharedPrefixLengths.varint();
+    if (this.sharedPrefixLength > this.#previousKeySize)
       throw this.#reader.malformedError('a shared key prefix is longer than the previous key');
-    this.restSize = this.#suffixes.varint();
-    this.#restAt = this.#keyBytes.skip(this.restSize);
+    this.keySuffixLength = this.#keySuffixLengths.varint();
+    this.#keySuffixOffset = this.#keySuffixReader.skip(this.keySuffixLength);
     if (this.isNewKey) {
-      this.#keyBytesLeft -= this.shared + this.restSize;
-      if (this.#keyBytesLeft < 0)
+      this.#keyExpansionBudgetBytes -= this.sharedPrefixLength + this.keySuffixLength;
+      if (this.#keyExpansionBudgetBytes < 0)
         throw this.#reader.malformedError('its keys expand to more than a chunk can hold');
     }
-    const mainRevision = (this.main = this.#base + this.#mains.varint());
+    const mainRevision = (this.main = this.#baseRevision + this.#mainRevisionDeltas.varint());
     if (mainRevision > Number.MAX_SAFE_INTEGER)
       throw this.#reader.malformedError('a row has a revision above 2^53');
-    this.sub = this.#subs.u32Varint();
+    this.sub = this.#subRevisions.u32Varint();
     this.createRevision = 0;
     this.version = 0;
     if ((flags & ~ROW_LEASE) === 0) {
-      this.createRevision = mainRevision - this.#creates.varint();
+      this.createRevision = mainRevision - this.#createRevisionDeltas.varint();
       this.version = this.#versions.varint();
       if (this.createRevision <= 0) throw this.#reader.malformedError('a key was created before revision 1');
     }
     this.lease = flags & ROW_LEASE ? this.#leases.u64() : 0n;
     this.valueStart = this.valueEnd;
-    this.valueEnd += this.#lengths.varint();
+    this.valueEnd += this.#valueLengths.varint();
     return true;
   }
 }

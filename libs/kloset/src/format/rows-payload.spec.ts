@@ -16,15 +16,15 @@ import { encodeRowsPayload } from './rows-payload.ts';
 function expectRows(decoded: DecodedRows, rows: readonly PlainRow[]): void {
   expect(decoded.count).toBe(rows.length);
   rows.forEach((row, i) => {
-    expect(decoded.main(i)).toBe(row.main);
-    expect(decoded.sub(i)).toBe(row.sub);
+    expect(decoded.mainRevision(i)).toBe(row.main);
+    expect(decoded.subRevision(i)).toBe(row.sub);
     expect(decoded.isTombstone(i)).toBe(row.tombstone);
-    expect(decoded.keySize(i)).toBe(row.tombstone ? 18 : 17);
-    expect(decoded.size(i)).toBe(row.bytes.length);
+    expect(decoded.revisionKeySize(i)).toBe(row.tombstone ? 18 : 17);
+    expect(decoded.boltRowSize(i)).toBe(row.bytes.length);
     expect(decoded.valueSize(i)).toBe(row.value.length);
     expect(Buffer.from(decoded.value(i)).equals(row.value)).toBe(true);
     const out = Buffer.alloc(row.bytes.length + 6, 0xee);
-    expect(decoded.write(i, out, 3)).toBe(3 + row.bytes.length);
+    expect(decoded.writeBoltRow(i, out, 3)).toBe(3 + row.bytes.length);
     expect(out.subarray(3, 3 + row.bytes.length).equals(row.bytes)).toBe(true);
     expect(out.subarray(0, 3)).toEqual(Buffer.alloc(3, 0xee));
     expect(out.subarray(-3)).toEqual(Buffer.alloc(3, 0xee));
@@ -44,10 +44,10 @@ function rebuilt(index: Uint8Array, change: (columns: Uint8Array[]) => void, bas
   const reader = new ByteReader(index, 'an index');
   const out = new ByteWriter().varint(reader.varint());
   const from = reader.varint();
-  const columns = Array.from({ length: 10 }, () => reader.lengthPrefixed());
+  const columns = Array.from({ length: 10 }, () => reader.readLengthPrefixed());
   change(columns);
   out.varint(base ?? from);
-  for (const column of columns) out.lengthPrefixed(column);
+  for (const column of columns) out.writeLengthPrefixed(column);
   return out.finish();
 }
 
@@ -113,11 +113,11 @@ describe('rows in a chunk', () => {
         const { index } = encodeRowsPayload(joinRows(rows));
         const listed = decodeRowsPayload(index, undefined);
         rows.forEach((row, i) => {
-          expect(listed.size(i)).toBe(row.bytes.length);
+          expect(listed.boltRowSize(i)).toBe(row.bytes.length);
           expect(listed.valueSize(i)).toBe(row.value.length);
           expect(listed.userKey(i) === undefined).toBe(row.userKey === undefined);
           expect(() => listed.value(i)).toThrow(RangeError);
-          expect(() => listed.write(i, Buffer.alloc(100_000), 0)).toThrow(RangeError);
+          expect(() => listed.writeBoltRow(i, Buffer.alloc(100_000), 0)).toThrow(RangeError);
         });
       }),
       { numRuns: 6 },
@@ -157,8 +157,8 @@ describe('a corrupt chunk of rows', () => {
         }
         counts.read++;
         for (let i = 0; i < result.value.count; i++) {
-          const size = result.value.size(i);
-          expect(result.value.write(i, Buffer.alloc(size), 0)).toBe(size);
+          const size = result.value.boltRowSize(i);
+          expect(result.value.writeBoltRow(i, Buffer.alloc(size), 0)).toBe(size);
         }
       }),
       { numRuns: 150 },
@@ -249,7 +249,7 @@ describe('a corrupt chunk of rows', () => {
     const reader = new ByteReader(index, 'an index');
     reader.varint();
     const out = new ByteWriter().varint(count).varint(reader.varint());
-    for (const width of widths) out.lengthPrefixed(again(reader.lengthPrefixed(), width));
+    for (const width of widths) out.writeLengthPrefixed(again(reader.readLengthPrefixed(), width));
     expect(out.length).toBeLessThan(400_000);
     expect(await captureErrorCode(() => decodeRowsPayload(out.finish(), undefined))).toBe('object.malformed');
   });

@@ -79,8 +79,8 @@ export function encodeRowsPayload(
   const mainRevisions = new ByteWriter(parsedRows.length * 3);
   const subRevisions = new ByteWriter(parsedRows.length);
   const createRevisionDeltas = new ByteWriter(parsedRows.length * 3);
-  const version = new ByteWriter(parsedRows.length);
-  const lease = new ByteWriter(16);
+  const versions = new ByteWriter(parsedRows.length);
+  const leaseIds = new ByteWriter(16);
   const valueLengths = new ByteWriter(parsedRows.length * 2);
   const values = allocate(parsedRows.reduce((sum, row) => sum + row.valueEnd - row.valueStart, 0));
 
@@ -91,15 +91,15 @@ export function encodeRowsPayload(
     const sharedLength = computeSharedPrefixLength(previousKey, row.keyBytes);
     sharedPrefixLengths.varint(sharedLength);
     keySuffixLengths.varint(row.keyBytes.length - sharedLength);
-    keySuffixes.raw(row.keyBytes.subarray(sharedLength));
+    keySuffixes.writeBytes(row.keyBytes.subarray(sharedLength));
     previousKey = row.keyBytes;
     mainRevisions.varint(row.main - lowestMainRevision);
     subRevisions.varint(row.sub);
     if (row.flags === 0 || row.flags === ROW_LEASE) {
       createRevisionDeltas.varint(row.sinceCreate);
-      version.varint(row.version);
+      versions.varint(row.version);
     }
-    if (row.flags & ROW_LEASE) lease.u64(row.lease);
+    if (row.flags & ROW_LEASE) leaseIds.u64(row.lease);
     const size = row.valueEnd - row.valueStart;
     valueLengths.varint(size);
     values.set(rows.bytes.subarray(row.valueStart, row.valueEnd), filledBytes);
@@ -117,11 +117,11 @@ export function encodeRowsPayload(
     mainRevisions,
     subRevisions,
     createRevisionDeltas,
-    version,
-    lease,
+    versions,
+    leaseIds,
     valueLengths,
   ]) {
-    index.lengthPrefixed(column.finish());
+    index.writeLengthPrefixed(column.finish());
   }
   return { index: index.finish(), values };
 }

@@ -82,7 +82,7 @@ export function encodeSnapshotMap(map: SnapshotMap, neededObjects: readonly Need
       .varint(chunk.firstMain)
       .varint(chunk.firstSub);
     if (chunk.live === undefined) writer.u8(0);
-    else writer.u8(1).raw(chunk.live);
+    else writer.u8(1).writeBytes(chunk.live);
   }
   writer.varint(map.bucketChunks.length);
   for (const bucketChunk of map.bucketChunks) writer.varint(getDigestIndex(bucketChunk.digest));
@@ -109,7 +109,7 @@ export function decodeSnapshotMap(
   };
   /** Each object is listed only once, so a higher count is an attempt to exhaust memory. */
   const readObjectCount = (minBytesPerEntry: number): number => {
-    const count = reader.itemCount(minBytesPerEntry);
+    const count = reader.readItemCount(minBytesPerEntry);
     if (count > neededObjects.length)
       throw reader.malformedError('its map has more entries than its list of needed objects');
     return count;
@@ -119,23 +119,23 @@ export function decodeSnapshotMap(
     const object = readNeededObject('chunk');
     const table = tables[reader.varint()];
     if (table === undefined) throw reader.malformedError('it points to a table that it does not list');
-    const section = reader.varint();
+    const sectionIndex = reader.varint();
     const rows = reader.varint();
     if (rows > MAX_CHUNK_ROWS) throw reader.malformedError(`a chunk claims ${rows} rows`);
     const plainBytes = reader.varint();
     const firstMain = reader.varint();
     const firstSub = reader.varint();
-    const liveMap = readLiveRowBitmap(reader, rows);
+    const liveRowBitmap = readLiveRowBitmap(reader, rows);
     return {
       digest: object.digest,
       objectSize: object.size,
       table: table.digest,
-      section,
+      section: sectionIndex,
       rows,
       plainBytes,
       firstMain,
       firstSub,
-      live: liveMap,
+      live: liveRowBitmap,
     };
   });
   const bucketChunks = Array.from({ length: readObjectCount(1) }, () => readNeededObject('chunk'));
@@ -147,7 +147,7 @@ function readLiveRowBitmap(reader: ByteReader, rows: number): Uint8Array | undef
   const liveMapTag = reader.u8();
   if (liveMapTag === 0) return undefined;
   if (liveMapTag !== 1) throw reader.malformedError('a live map is of an unknown kind');
-  const bits = reader.raw(Math.ceil(rows / 8));
+  const bits = reader.readBytes(Math.ceil(rows / 8));
   if (rows % 8 !== 0 && bits.at(-1)! >>> (rows % 8) !== 0) {
     throw reader.malformedError('a live map has more rows than its chunk');
   }

@@ -1,7 +1,7 @@
 import { isStorageError } from '@etcd-kloset/storage';
 import * as z from 'zod';
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
-import { epochId, epochAnnouncementName } from '../format/object-names.ts';
+import { formatEpochId, epochAnnouncementName } from '../format/object-names.ts';
 import { parseJson } from '../format/parse-json.ts';
 import { verifySignature, signInContext } from '../crypto/signature.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
@@ -40,7 +40,9 @@ const MAX_ANNOUNCEMENT_BYTES = 65_536;
 
 export function buildAnnouncement(bundle: MasterBundle, epoch: number): AnnouncementFields {
   const epochStart = bundle.epochs.find((each) => each.epoch === epoch)!.created;
-  const keeperPublicKey = Buffer.from(createOwnerRing(bundle).keeperPublicKey(epoch)).toString('base64url');
+  const keeperPublicKey = Buffer.from(createOwnerRing(bundle).maintenancePublicKey(epoch)).toString(
+    'base64url',
+  );
   const { dataPrivateKey } = bundle.epochs.find((each) => each.epoch === epoch - 1)!;
   const signature = signInContext(
     deriveAnnouncementSigningKey(bundle.storeSecret, dataPrivateKey),
@@ -56,7 +58,7 @@ export function buildAnnouncement(bundle: MasterBundle, epoch: number): Announce
 
 /** The context has no cluster, so one signature is valid in `epochs/` and in every cluster folder. */
 function buildAnnouncementContext({ store }: Pick<KeyRing, 'store'>, epoch: number): ObjectContext {
-  return { format: FORMAT_VERSION, store, kind: 'announcement', id: epochId(epoch), epoch: epoch - 1 };
+  return { format: FORMAT_VERSION, store, kind: 'announcement', id: formatEpochId(epoch), epoch: epoch - 1 };
 }
 
 const buildBytesToSign = ({ begins, keeperPublicKey }: AnnouncementFields): Uint8Array =>
@@ -86,16 +88,16 @@ export function isSignedByOwner(
 }
 
 /** Returns the owner's key ring as it was in an earlier epoch. */
-export function createKeyRingAtEpoch(bundle: MasterBundle, current: number): KeyRing {
+export function createKeyRingAtEpoch(bundle: MasterBundle, currentEpoch: number): KeyRing {
   return createOwnerRing({
     ...bundle,
-    current,
-    epochs: bundle.epochs.filter(({ epoch }) => epoch <= current),
+    current: currentEpoch,
+    epochs: bundle.epochs.filter(({ epoch }) => epoch <= currentEpoch),
   });
 }
 
 export const buildAnnouncementKind = (epoch: number) =>
-  ({ magic: 'KLM', kind: 'epoch', id: epochId(epoch) }) as const;
+  ({ magic: 'KLM', kind: 'epoch', id: formatEpochId(epoch) }) as const;
 
 /**
  * Reads the announcement of an epoch and verifies it with the keys of the previous epoch.

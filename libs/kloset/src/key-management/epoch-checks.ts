@@ -1,7 +1,7 @@
 import { KlosetStoreError } from '../errors.ts';
 import {
   clusterPrefix,
-  epochId,
+  formatEpochId,
   epochAnnouncementName,
   EPOCHS_PREFIX,
   markerName,
@@ -52,7 +52,7 @@ export async function requireCurrentMaintenanceKey(
   ring: KeyRing,
   warn: (sentence: string) => void,
 ): Promise<void> {
-  ring.keeperKey(ring.epoch);
+  ring.maintenancePrivateKey(ring.epoch);
   await requireNextEpochNotStarted(store, ring, warn);
 }
 
@@ -111,12 +111,12 @@ export async function recheckEpochBeforeCommit(
   check: Omit<EpochCheck, 'epochs'>,
 ): Promise<void> {
   if (check.now.getTime() - check.begun.getTime() < COMMIT_GRACE_MS) return;
-  const epochs: string[] = [];
+  const epochMarkerIds: string[] = [];
   for await (const { name } of cluster.store.storage.list(`${clusterPrefix(cluster.id)}${EPOCHS_PREFIX}`)) {
     const { kind, id } = parseObjectName(name);
-    if (kind === 'epoch') epochs.push(id);
+    if (kind === 'epoch') epochMarkerIds.push(id);
   }
-  await requireCurrentEpoch(cluster, { ...check, epochs });
+  await requireCurrentEpoch(cluster, { ...check, epochs: epochMarkerIds });
 }
 
 /**
@@ -126,30 +126,30 @@ export async function recheckEpochBeforeCommit(
  */
 export async function requireCurrentEpoch(
   cluster: Cluster,
-  { epochs, isFirstSnapshot = false, begun, now, warn }: EpochCheck,
+  { epochs: epochMarkerIds, isFirstSnapshot = false, begun: backupStartTime, now, warn }: EpochCheck,
 ): Promise<void> {
   const { ring, id } = cluster;
   const nextEpoch = ring.epoch + 1;
-  if (!epochs.includes(epochId(nextEpoch)))
+  if (!epochMarkerIds.includes(formatEpochId(nextEpoch)))
     return isFirstSnapshot ? requireNextEpochNotStarted(cluster.store, ring, warn) : undefined;
   const warnIgnored = (name: string, { message }: Error): void => {
     warn(`${name} is ignored: ${message}`);
   };
-  const marker = (await readValidMarkers(cluster, 'epoch', [epochId(nextEpoch)], warnIgnored)).get(
-    epochId(nextEpoch),
+  const marker = (await readValidMarkers(cluster, 'epoch', [formatEpochId(nextEpoch)], warnIgnored)).get(
+    formatEpochId(nextEpoch),
   );
   if (marker === undefined) return;
   // Accept only an announcement signed in our own epoch, because older keys may be stolen.
-  const fields =
+  const announcement =
     marker.epoch === ring.epoch ? announcementSchema.safeParse({ ...marker, format: 1 }).data : undefined;
   if (
-    fields === undefined ||
-    !isAnnouncementTrusted(ring, { isByOwner: isSignedByOwner(ring, nextEpoch, fields) })
+    announcement === undefined ||
+    !isAnnouncementTrusted(ring, { isByOwner: isSignedByOwner(ring, nextEpoch, announcement) })
   ) {
-    warn(formatUnsignedAnnouncementWarning(markerName(id, 'epoch', epochId(nextEpoch))));
+    warn(formatUnsignedAnnouncementWarning(markerName(id, 'epoch', formatEpochId(nextEpoch))));
     return;
   }
-  warnOrThrowForRotatedKeys(ring, fields.begins, { begun, now, warn });
+  warnOrThrowForRotatedKeys(ring, announcement.begins, { begun: backupStartTime, now, warn });
 }
 
 /**
@@ -159,7 +159,7 @@ export async function requireCurrentEpoch(
 function warnOrThrowForRotatedKeys(
   ring: KeyRing,
   nextEpochStart: string,
-  { begun, now, warn }: Omit<EpochCheck, 'epochs'>,
+  { begun: backupStartTime, now, warn }: Omit<EpochCheck, 'epochs'>,
 ): void {
   const keysValidUntil = new Date(nextEpochStart);
   const nextEpoch = ring.epoch + 1;
@@ -170,7 +170,7 @@ function warnOrThrowForRotatedKeys(
     );
     return;
   }
-  if (begun < keysValidUntil && now.getTime() < keysValidUntil.getTime() + COMMIT_GRACE_MS) {
+  if (backupStartTime < keysValidUntil && now.getTime() < keysValidUntil.getTime() + COMMIT_GRACE_MS) {
     warn(
       `${rotationMessage} while this backup was running. The backup is valid, but the next one needs a new key: ${formatRenewalAdvice(ring)}`,
     );

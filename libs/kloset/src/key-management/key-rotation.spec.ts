@@ -2,7 +2,7 @@ import { type Storage, StorageError } from '@etcd-kloset/storage';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import {
-  epochId,
+  formatEpochId,
   epochAnnouncementName,
   KEYS_PREFIX,
   markerName,
@@ -33,7 +33,7 @@ import { readEpochStartTimes } from './epoch-announcements.ts';
 import { requireCurrentEpoch, requireCurrentMaintenanceKey, requireNewestEpoch } from './epoch-checks.ts';
 import { rotateKeys } from './key-rotation.ts';
 import { writeRootCopies, removeKeyFiles } from '../open/root-file-copies.ts';
-import { putMarker, readValidMarkers } from '../markers/markers.ts';
+import { putMarkerUnlessValidExists, readValidMarkers } from '../markers/markers.ts';
 import { decryptMasterKeysAsOwner } from './open-keys.ts';
 import { type KeyFile } from '../open/open-store.ts';
 
@@ -41,7 +41,13 @@ let test: TestStore;
 beforeEach(async () => {
   test = await makeTestStore();
   // A cluster exists as soon as its folder contains an object.
-  await putMarker(clusterByName(test.store, test.ring, 'prod'), 'report', REPORT, {}, new Date());
+  await putMarkerUnlessValidExists(
+    clusterByName(test.store, test.ring, 'prod'),
+    'report',
+    REPORT,
+    {},
+    new Date(),
+  );
 });
 afterEach(() => test.remove());
 
@@ -97,7 +103,7 @@ const keyFilesFor =
 
 /** Whether a backup with these keys would be accepted. */
 async function canWrite(ring: KeyRing, now = new Date(), begun = now, warn = (_: string): void => undefined) {
-  const id = test.ring.clusterIdOf('prod');
+  const id = test.ring.getClusterId('prod');
   const cluster = clusterById(test.store, ring, id);
   const { markers } = await listClusterObjects(cluster);
   return requireCurrentEpoch(cluster, { epochs: markers.epoch, begun, now, warn }).then(
@@ -321,8 +327,14 @@ describe('an epoch announcement', () => {
     const { id } = clusterByName(test.store, test.ring, 'prod');
     const thief = createCredentialRing(issueMaintenanceCredential(test.bundle));
     const begins = new Date(0).toISOString();
-    await putMarker(clusterById(test.store, thief, id), 'epoch', epochId(3), { begins }, new Date());
-    await test.storage.put(markerName(id, 'epoch', epochId(4)), Buffer.from('junk'));
+    await putMarkerUnlessValidExists(
+      clusterById(test.store, thief, id),
+      'epoch',
+      formatEpochId(3),
+      { begins },
+      new Date(),
+    );
+    await test.storage.put(markerName(id, 'epoch', formatEpochId(4)), Buffer.from('junk'));
     expect(await canWrite(createCredentialRing(issueWriterCredential(rotated)))).toBe(true);
   });
 
@@ -371,9 +383,10 @@ const legacyRing = (credential: Credential): KeyRing =>
  */
 async function announceLegacy(by: MasterBundle, next?: MasterBundle): Promise<void> {
   const maintenanceRing = createCredentialRing(issueMaintenanceCredential(by));
-  const id = epochId(by.current + 1);
+  const id = formatEpochId(by.current + 1);
   const { created = new Date(0).toISOString() } = next?.epochs.at(-1) ?? {};
-  const keeperPublicKey = next === undefined ? 'any' : createOwnerRing(next).keeperPublicKey(next.current);
+  const keeperPublicKey =
+    next === undefined ? 'any' : createOwnerRing(next).maintenancePublicKey(next.current);
   const words = { begins: created, keeperPublicKey: Buffer.from(keeperPublicKey).toString('base64url') };
   const body = Buffer.from(JSON.stringify({ format: 1, ...words }));
   const object = signObject(maintenanceRing, undefined, { magic: 'KLM', kind: 'epoch', id }, body);
@@ -381,7 +394,13 @@ async function announceLegacy(by: MasterBundle, next?: MasterBundle): Promise<vo
   await test.storage.put(epochAnnouncementName(by.current + 1), object);
   const { id: cluster } = clusterByName(test.store, test.ring, 'prod');
   await test.storage.delete(markerName(cluster, 'epoch', id));
-  await putMarker(clusterById(test.store, maintenanceRing, cluster), 'epoch', id, words, new Date());
+  await putMarkerUnlessValidExists(
+    clusterById(test.store, maintenanceRing, cluster),
+    'epoch',
+    id,
+    words,
+    new Date(),
+  );
 }
 
 /** Rotates the keys as `keys rotate` did in earlier releases. */
@@ -398,7 +417,7 @@ describe('an announcement forged with a stolen maintenance key', () => {
   const warned: string[] = [];
   const warn = (sentence: string): void => void warned.push(sentence);
   const inFolder = (epoch: number): string =>
-    markerName(test.ring.clusterIdOf('prod'), 'epoch', epochId(epoch));
+    markerName(test.ring.getClusterId('prod'), 'epoch', formatEpochId(epoch));
   beforeEach(async () => {
     warned.length = 0;
     await add('alice', test.bundle);
@@ -435,17 +454,23 @@ describe('an announcement forged with a stolen maintenance key', () => {
 
   it('blocks nothing if its start time is invalid', async () => {
     const thief = createCredentialRing(issueMaintenanceCredential(test.bundle));
-    const folder = clusterById(test.store, thief, test.ring.clusterIdOf('prod'));
-    await putMarker(folder, 'epoch', epochId(2), { begins: 'soon', keeperPublicKey: '' }, new Date());
+    const folder = clusterById(test.store, thief, test.ring.getClusterId('prod'));
+    await putMarkerUnlessValidExists(
+      folder,
+      'epoch',
+      formatEpochId(2),
+      { begins: 'soon', keeperPublicKey: '' },
+      new Date(),
+    );
     expect(await canWrite(legacyRing(issueWriterCredential(test.bundle, 'prod')))).toBe(true);
   });
 
   it('does not end a later epoch, even for credentials from an earlier release', async () => {
     const rotated = await rotateKeys(test.store, test.bundle, { overlapMs: 60 * MINUTE });
     const thief = createCredentialRing(issueMaintenanceCredential(test.bundle));
-    const folder = clusterById(test.store, thief, test.ring.clusterIdOf('prod'));
+    const folder = clusterById(test.store, thief, test.ring.getClusterId('prod'));
     const fields = { begins: new Date(0).toISOString(), keeperPublicKey: '' };
-    await putMarker(folder, 'epoch', epochId(3), fields, new Date());
+    await putMarkerUnlessValidExists(folder, 'epoch', formatEpochId(3), fields, new Date());
     const ring = legacyRing(issueWriterCredential(rotated, 'prod'));
     expect(await canWrite(ring, undefined, undefined, warn)).toBe(true);
     expect(warned).toEqual([expect.stringContaining(inFolder(3))]);
@@ -530,7 +555,8 @@ describe('an epoch that an owner began with an earlier release', () => {
 
 it('a forgotten marker signed with a maintenance key of an ended epoch is ignored', async () => {
   const cluster = clusterByName(test.store, test.ring, 'prod');
-  for (const kind of ['forgotten', 'pinned'] as const) await putMarker(cluster, kind, REPORT, {}, new Date());
+  for (const kind of ['forgotten', 'pinned'] as const)
+    await putMarkerUnlessValidExists(cluster, kind, REPORT, {}, new Date());
   const reader = (rotatedAt: Date) => ({
     ...cluster,
     ring: createOwnerRing(addEpoch(test.bundle, rotatedAt)),
@@ -543,9 +569,9 @@ it('a forgotten marker signed with a maintenance key of an ended epoch is ignore
   // A pin only protects data, so it stays valid. It may merely look late because the store was moved.
   expect((await readValidMarkers(after, 'pinned', [REPORT])).size).toBe(1);
   // The invalid marker does not stop the new maintenance key from writing a valid one.
-  expect(await putMarker(after, 'forgotten', REPORT, {}, new Date())).toBe('created');
+  expect(await putMarkerUnlessValidExists(after, 'forgotten', REPORT, {}, new Date())).toBe('created');
   expect((await readValidMarkers(after, 'forgotten', [REPORT])).size).toBe(1);
-  expect(await putMarker(after, 'forgotten', REPORT, {}, new Date())).toBe('exists');
+  expect(await putMarkerUnlessValidExists(after, 'forgotten', REPORT, {}, new Date())).toBe('exists');
 });
 
 it('the name of a key file shows whether it belongs to an epoch or to an owner', () => {

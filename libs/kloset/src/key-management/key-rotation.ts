@@ -1,13 +1,13 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { epochId, epochAnnouncementName, markerName } from '../format/object-names.ts';
+import { formatEpochId, epochAnnouncementName, markerName } from '../format/object-names.ts';
 import { signObject } from '../objects/signed-object.ts';
 import { addEpoch, type MasterBundle } from '../keys/master-bundle.ts';
 import { KEY_FOLDER, keyFileName, formatEpochLabel, createEpochKeyFile } from '../keys/key-file.ts';
 import { clusterById } from '../cluster/cluster-folder.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { writeRootCopies } from '../open/root-file-copies.ts';
-import { putMarker, readValidMarkers } from '../markers/markers.ts';
+import { putMarkerUnlessValidExists, readValidMarkers } from '../markers/markers.ts';
 import { putObject } from '../store/read-object.ts';
 import { type KeyFile } from '../open/open-store.ts';
 import { type Store } from '../store/store.ts';
@@ -106,15 +106,16 @@ export async function rotateKeys(
 async function writeMissingAnnouncements(store: Store, bundle: MasterBundle): Promise<boolean> {
   for (const { epoch } of bundle.epochs.slice(1)) {
     const previousKeyRing = createKeyRingAtEpoch(bundle, epoch - 1);
-    const fields = buildAnnouncement(bundle, epoch);
-    const body = Buffer.from(JSON.stringify({ format: 1, ...fields }));
+    const expectedAnnouncement = buildAnnouncement(bundle, epoch);
+    const body = Buffer.from(JSON.stringify({ format: 1, ...expectedAnnouncement }));
     const object = signObject(previousKeyRing, undefined, buildAnnouncementKind(epoch), body);
     if ((await putObject(store, epochAnnouncementName(epoch), object)) === 'created') continue;
-    const announcement = await readAnnouncement(store, previousKeyRing, epoch);
-    if (announcement === undefined) continue;
-    if (typeof announcement !== 'string' && announcement.isByOwner) {
-      const announcesDifferentKeys = announcement.keeperPublicKey !== fields.keeperPublicKey;
-      if (announcesDifferentKeys || announcement.begins === fields.begins) continue;
+    const storedAnnouncement = await readAnnouncement(store, previousKeyRing, epoch);
+    if (storedAnnouncement === undefined) continue;
+    if (typeof storedAnnouncement !== 'string' && storedAnnouncement.isByOwner) {
+      const announcesDifferentKeys =
+        storedAnnouncement.keeperPublicKey !== expectedAnnouncement.keeperPublicKey;
+      if (announcesDifferentKeys || storedAnnouncement.begins === expectedAnnouncement.begins) continue;
     }
     try {
       await store.storage.delete(epochAnnouncementName(epoch));
@@ -152,25 +153,26 @@ async function writeEpochMarkersToClusters(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const clusterIds = await listClusterIds(store);
-  const epochs = bundle.epochs.slice(1).map(({ epoch }) => {
+  const epochMarkers = bundle.epochs.slice(1).map(({ epoch }) => {
     return {
-      id: epochId(epoch),
+      id: formatEpochId(epoch),
       ring: createKeyRingAtEpoch(bundle, epoch - 1),
       fields: buildAnnouncement(bundle, epoch),
     };
   });
   await mapConcurrently(clusterIds, WRITE_CONCURRENCY, async (clusterId) => {
-    for (const { id, ring, fields } of epochs) {
+    for (const { id, ring, fields } of epochMarkers) {
       signal?.throwIfAborted();
-      const folder = clusterById(store, ring, clusterId);
-      if ((await putMarker(folder, 'epoch', id, { ...fields }, now)) === 'created') continue;
-      const marker = (await readValidMarkers(folder, 'epoch', [id])).get(id);
+      const cluster = clusterById(store, ring, clusterId);
+      if ((await putMarkerUnlessValidExists(cluster, 'epoch', id, { ...fields }, now)) === 'created')
+        continue;
+      const marker = (await readValidMarkers(cluster, 'epoch', [id])).get(id);
       // Ed25519 signatures are deterministic, so an equal signature means an equal announcement.
       if (marker?.['ownerSignature'] === fields.ownerSignature) continue;
       const name = markerName(clusterId, 'epoch', id);
       try {
         await store.storage.delete(name, { signal });
-        await putMarker(folder, 'epoch', id, { ...fields }, now);
+        await putMarkerUnlessValidExists(cluster, 'epoch', id, { ...fields }, now);
       } catch (error) {
         if (!isObjectError(error)) throw error;
         // Continue, so that the other clusters still get their markers.

@@ -77,8 +77,8 @@ export async function readKeyFiles(
   const filesByName = new Map<string, StoredKeyFile>();
   let bytes = 0;
   // Real key files are small, so reading the smallest first defeats an attacker who adds many large ones.
-  const smallestFirst = listedFiles.toSorted((a, b) => a.size - b.size);
-  for await (const { item, result } of mapInOrder(smallestFirst, READ_CONCURRENCY, loadKeyFile)) {
+  const filesSmallestFirst = listedFiles.toSorted((a, b) => a.size - b.size);
+  for await (const { item, result } of mapInOrder(filesSmallestFirst, READ_CONCURRENCY, loadKeyFile)) {
     bytes += result.bytes.length;
     if (bytes > MAX_KEY_FILES_BYTES) break;
     filesByName.set(item.name, result);
@@ -180,8 +180,8 @@ export async function decryptMasterKeysAsOwner(
 ): Promise<MasterBundle> {
   const storedFiles = await files;
   const bundle = await openStoredKeyFiles(store, storedFiles, secrets, signal);
-  const announcedBy = await findNextAnnouncementSigner(store, bundle);
-  if (announcedBy === undefined) return bundle;
+  const nextEpochSigner = await findNextAnnouncementSigner(store, bundle);
+  if (nextEpochSigner === undefined) return bundle;
   const nextEpoch = bundle.current + 1;
   const hasNextKeyFile = storedFiles.some(
     ({ name, bytes }) => parseKeyFileEpoch(name) === nextEpoch && isIntactRootFile(KEYS_PREFIX + name, bytes),
@@ -190,7 +190,7 @@ export async function decryptMasterKeysAsOwner(
     ? undefined
     : await recoverKeysFromRootCopies(store, storedFiles, secrets, signal);
   if (newerBundle !== undefined && newerBundle.current > bundle.current) return newerBundle;
-  if (announcedBy !== 'owner') {
+  if (nextEpochSigner !== 'owner') {
     store.warn?.(
       `${formatUnsignedAnnouncementWarning(epochAnnouncementName(nextEpoch))} If an owner did rotate the keys, first restore the key file of epoch ${nextEpoch} from a copy of the store, or ask another owner to add you again.`,
     );
@@ -326,12 +326,15 @@ async function recoverKeysFromRootCopies(
     throw error;
   }
   if (lostFiles.size === 0) return undefined;
-  const files = Array.from(lostFiles, ([name, bytes]) => ({ name: name.slice(KEYS_PREFIX.length), bytes }));
+  const recoveredFiles = Array.from(lostFiles, ([name, bytes]) => ({
+    name: name.slice(KEYS_PREFIX.length),
+    bytes,
+  }));
   // An epoch's key file is encrypted with the previous epoch's keys, so the existing files are needed too.
   const intactFiles = storedFiles.filter(
     ({ name, removalMarker }) => removalMarker === undefined && !lostFiles.has(KEYS_PREFIX + name),
   );
-  const bundle = await tryOpenKeyFiles([...intactFiles, ...files], secrets, store);
+  const bundle = await tryOpenKeyFiles([...intactFiles, ...recoveredFiles], secrets, store);
   // If `kloset.json` is also lost, `store.restoreRootFiles` restores all root files together later.
   if (bundle === undefined || store.restoreRootFiles !== undefined) return bundle;
   await writeBackRootFiles(store, lostFiles, signal);

@@ -206,13 +206,13 @@ function parseScryptStanza(
 function deriveWrappingKey(passphrase: string, salt: Uint8Array, workFactor: number): Promise<Uint8Array> {
   const cost = 2 ** workFactor;
   const blockSize = 8;
-  const memory = 128 * cost * blockSize;
+  const memoryBytes = 128 * cost * blockSize;
   return new Promise((resolve, reject) => {
     scrypt(
       passphrase,
       Buffer.concat([LABEL, salt]),
       32,
-      { cost, blockSize, parallelization: 1, maxmem: 2 * memory },
+      { cost, blockSize, parallelization: 1, maxmem: 2 * memoryBytes },
       (error, key) => (error === null ? resolve(key) : reject(error)),
     );
   });

@@ -5,7 +5,7 @@ import { X_WING } from '../crypto/x-wing.ts';
 import { type Credential, type MaintenanceCredential, type WriterCredential } from './credential.ts';
 import { toBase64url, requireEpochsInOrder, requireSupportedKeyFormat } from './master-bundle.ts';
 import { type KeyRole } from './key-ring.ts';
-import { peekSecretFile, readSecretFile, writeSecretFile } from './secret-file.ts';
+import { readSecretFileAndCachePipe, readSecretFile, writeSecretFile } from './secret-file.ts';
 import { type Fields, parseFields, unreadableKeyError } from './json-fields.ts';
 
 const FORMAT = 1;
@@ -30,9 +30,9 @@ const ROLE_ABILITIES = {
  */
 export function encodeCredential(credential: Credential): string {
   const json = Buffer.from(JSON.stringify(toJsonDocument(credential)), 'utf8');
-  const length = Buffer.alloc(LENGTH_BYTES);
-  length.writeUInt32BE(json.length);
-  const payload = Buffer.concat([length, json, computeChecksum(json)]).toString('base64url');
+  const lengthField = Buffer.alloc(LENGTH_BYTES);
+  lengthField.writeUInt32BE(json.length);
+  const payload = Buffer.concat([lengthField, json, computeChecksum(json)]).toString('base64url');
   const creationNote = credential.issued === undefined ? '' : `, made ${credential.issued}`;
   return [
     `# etcd-kloset ${credential.role} key of store ${credential.store}, ${describeScope(credential)}, key epoch ${credential.current}${creationNote}.`,
@@ -78,7 +78,7 @@ export function parseCredential(text: string, name: string): Credential {
  * read.
  */
 export async function detectKeyFileRole(file: string): Promise<KeyRole> {
-  const text = await peekSecretFile(file, 'key file');
+  const text = await readSecretFileAndCachePipe(file, 'key file');
   const kind = /^\s*ETCD-KLOSET-(WRITER|KEEPER)-KEY-/m.exec(text)?.[1];
   return kind === undefined ? 'owner' : kind === 'WRITER' ? 'writer' : 'keeper';
 }
@@ -98,11 +98,13 @@ export async function readCredentialFile(
 
 function verifyAndExtractJson(payload: Buffer, description: string): Uint8Array {
   const length = payload.length < LENGTH_BYTES ? Infinity : payload.readUInt32BE(0);
-  const end = LENGTH_BYTES + length;
-  if (payload.length < end + CHECKSUM_BYTES) throw unreadableKeyError(description, 'it is truncated');
-  if (payload.length > end + CHECKSUM_BYTES) throw unreadableKeyError(description, 'it has trailing data');
-  const json = payload.subarray(LENGTH_BYTES, end);
-  if (!computeChecksum(json).equals(payload.subarray(end))) {
+  const jsonEndOffset = LENGTH_BYTES + length;
+  if (payload.length < jsonEndOffset + CHECKSUM_BYTES)
+    throw unreadableKeyError(description, 'it is truncated');
+  if (payload.length > jsonEndOffset + CHECKSUM_BYTES)
+    throw unreadableKeyError(description, 'it has trailing data');
+  const json = payload.subarray(LENGTH_BYTES, jsonEndOffset);
+  if (!computeChecksum(json).equals(payload.subarray(jsonEndOffset))) {
     throw unreadableKeyError(description, 'it was altered: its checksum does not match');
   }
   return json;
@@ -113,7 +115,7 @@ function computeChecksum(json: Uint8Array): Buffer {
 }
 
 function toJsonDocument(credential: Credential): object {
-  const { store, current, issued, announcingPublicKey } = credential;
+  const { store, current: currentEpoch, issued, announcingPublicKey } = credential;
   const announcingKeyField = announcingPublicKey && { announcingPublicKey: toBase64url(announcingPublicKey) };
   if (credential.role === 'keeper') {
     return {
@@ -121,7 +123,7 @@ function toJsonDocument(credential: Credential): object {
       issued,
       nameKey: toBase64url(credential.nameKey),
       ...announcingKeyField,
-      current,
+      current: currentEpoch,
       epochs: credential.epochs.map((keys) => ({
         epoch: keys.epoch,
         created: keys.created,
@@ -130,15 +132,15 @@ function toJsonDocument(credential: Credential): object {
       })),
     };
   }
-  const { reach } = credential;
+  const { reach: clusterScope } = credential;
   return {
     store,
     issued,
-    ...(reach.to === 'store'
-      ? { nameKey: toBase64url(reach.nameKey) }
-      : { cluster: { id: reach.id, name: reach.name } }),
+    ...(clusterScope.to === 'store'
+      ? { nameKey: toBase64url(clusterScope.nameKey) }
+      : { cluster: { id: clusterScope.id, name: clusterScope.name } }),
     ...announcingKeyField,
-    current,
+    current: currentEpoch,
     epochs: credential.epochs.map((keys) => ({
       epoch: keys.epoch,
       created: keys.created,
@@ -153,9 +155,9 @@ function toJsonDocument(credential: Credential): object {
 /** Parses the optional fields that credentials from earlier releases lack. */
 function parseOptionalFields(fields: Fields): Pick<Credential, 'issued' | 'announcingPublicKey'> {
   return {
-    ...(fields.has('issued') && { issued: fields.text('issued') }),
+    ...(fields.has('issued') && { issued: fields.readString('issued') }),
     ...(fields.has('announcingPublicKey') && {
-      announcingPublicKey: fields.bytes('announcingPublicKey', KEY_BYTES),
+      announcingPublicKey: fields.readBytes('announcingPublicKey', KEY_BYTES),
     }),
   };
 }
@@ -163,23 +165,23 @@ function parseOptionalFields(fields: Fields): Pick<Credential, 'issued' | 'annou
 function parseWriterCredential(fields: Fields): WriterCredential {
   return {
     role: 'writer',
-    store: fields.id('store'),
+    store: fields.readHexId('store'),
     ...parseOptionalFields(fields),
     reach: fields.has('cluster')
       ? {
           to: 'cluster',
-          id: fields.fields('cluster').id('id'),
-          name: fields.fields('cluster').text('name'),
+          id: fields.readObject('cluster').readHexId('id'),
+          name: fields.readObject('cluster').readString('name'),
         }
-      : { to: 'store', nameKey: fields.bytes('nameKey', KEY_BYTES) },
-    current: fields.count('current'),
-    epochs: fields.list('epochs').map((keys) => ({
-      epoch: keys.count('epoch'),
-      created: keys.text('created'),
-      dataPublicKey: keys.bytes('dataPublicKey', X_WING.publicKeyBytes),
-      metadataKey: keys.bytes('metadataKey', KEY_BYTES),
-      idKey: keys.bytes('idKey', KEY_BYTES),
-      keeperPublicKey: keys.bytes('keeperPublicKey', KEY_BYTES),
+      : { to: 'store', nameKey: fields.readBytes('nameKey', KEY_BYTES) },
+    current: fields.readPositiveInteger('current'),
+    epochs: fields.readObjectList('epochs').map((keys) => ({
+      epoch: keys.readPositiveInteger('epoch'),
+      created: keys.readString('created'),
+      dataPublicKey: keys.readBytes('dataPublicKey', X_WING.publicKeyBytes),
+      metadataKey: keys.readBytes('metadataKey', KEY_BYTES),
+      idKey: keys.readBytes('idKey', KEY_BYTES),
+      keeperPublicKey: keys.readBytes('keeperPublicKey', KEY_BYTES),
     })),
   };
 }
@@ -187,15 +189,15 @@ function parseWriterCredential(fields: Fields): WriterCredential {
 function parseMaintenanceCredential(fields: Fields): MaintenanceCredential {
   return {
     role: 'keeper',
-    store: fields.id('store'),
+    store: fields.readHexId('store'),
     ...parseOptionalFields(fields),
-    nameKey: fields.bytes('nameKey', KEY_BYTES),
-    current: fields.count('current'),
-    epochs: fields.list('epochs').map((keys) => ({
-      epoch: keys.count('epoch'),
-      created: keys.text('created'),
-      metadataKey: keys.bytes('metadataKey', KEY_BYTES),
-      keeperKey: keys.bytes('keeperKey', KEY_BYTES),
+    nameKey: fields.readBytes('nameKey', KEY_BYTES),
+    current: fields.readPositiveInteger('current'),
+    epochs: fields.readObjectList('epochs').map((keys) => ({
+      epoch: keys.readPositiveInteger('epoch'),
+      created: keys.readString('created'),
+      metadataKey: keys.readBytes('metadataKey', KEY_BYTES),
+      keeperKey: keys.readBytes('keeperKey', KEY_BYTES),
     })),
   };
 }

@@ -12,8 +12,8 @@ const owner = createOwnerRing(bundle);
 const writer = createCredentialRing(issueWriterCredential(bundle));
 const prodWriter = createCredentialRing(issueWriterCredential(bundle, 'prod'));
 const maintenanceRing = createCredentialRing(issueMaintenanceCredential(bundle));
-const prod = owner.clusterIdOf('prod');
-const test = owner.clusterIdOf('test');
+const prod = owner.getClusterId('prod');
+const test = owner.getClusterId('test');
 
 const contextIn = (cluster: string, kind: string, epoch = 1): ObjectContext => ({
   format: 1,
@@ -28,7 +28,7 @@ describe('the key roles', () => {
   it('derive the same folder id for a cluster in every epoch', () => {
     const rotated = createOwnerRing(addEpoch(bundle));
     for (const ring of [owner, writer, prodWriter, maintenanceRing, rotated]) {
-      expect(ring.clusterIdOf('prod')).toBe(prod);
+      expect(ring.getClusterId('prod')).toBe(prod);
     }
     expect(prod).toMatch(/^[0-9a-f]{32}$/);
     expect(test).not.toBe(prod);
@@ -59,7 +59,7 @@ describe('the key roles', () => {
         { plain: Buffer.from('rows') },
       ]);
       const opener = createSectionDecrypter(owner.dataPrivateKey(1), enc, context, 1);
-      expect(Buffer.from(opener.open(0, ciphertexts[0]!)).toString()).toBe('rows');
+      expect(Buffer.from(opener.decrypt(0, ciphertexts[0]!)).toString()).toBe('rows');
     }
     for (const ring of [writer, prodWriter, maintenanceRing]) {
       expect(await captureErrorCode(() => ring.dataPrivateKey(1))).toBe('key.needs-owner');
@@ -69,29 +69,29 @@ describe('the key roles', () => {
   it('let only owner and maintenance keys sign markers, and every key verify them', async () => {
     const context = contextIn(prod, 'forgotten');
     for (const from of [owner, maintenanceRing]) {
-      const signature = signInContext(from.keeperKey(1), context, Buffer.from('old'));
+      const signature = signInContext(from.maintenancePrivateKey(1), context, Buffer.from('old'));
       for (const to of [owner, writer, prodWriter, maintenanceRing]) {
         const check = (): unknown =>
-          verifySignature(to.keeperPublicKey(1), context, Buffer.from('old'), signature);
+          verifySignature(to.maintenancePublicKey(1), context, Buffer.from('old'), signature);
         expect(await captureErrorCode(check)).toBe('it did not fail');
       }
     }
-    expect(await captureErrorCode(() => writer.keeperKey(1))).toBe('key.needs-keeper');
-    expect(await captureErrorCode(() => prodWriter.keeperKey(1))).toBe('key.needs-keeper');
+    expect(await captureErrorCode(() => writer.maintenancePrivateKey(1))).toBe('key.needs-keeper');
+    expect(await captureErrorCode(() => prodWriter.maintenancePrivateKey(1))).toBe('key.needs-keeper');
   });
 
   it('give the row hash key to owners and writers, but not to maintenance keys', async () => {
-    expect(writer.idKey(prod, 1)).toEqual(owner.idKey(prod, 1));
-    expect(prodWriter.idKey(prod, 1)).toEqual(owner.idKey(prod, 1));
-    expect(await captureErrorCode(() => maintenanceRing.idKey(prod, 1))).toBe('key.needs-writer');
+    expect(writer.rowHashKey(prod, 1)).toEqual(owner.rowHashKey(prod, 1));
+    expect(prodWriter.rowHashKey(prod, 1)).toEqual(owner.rowHashKey(prod, 1));
+    expect(await captureErrorCode(() => maintenanceRing.rowHashKey(prod, 1))).toBe('key.needs-writer');
     expect(await captureErrorCode(() => maintenanceRing.dataPublicKey(1))).toBe('key.needs-writer');
   });
 
   it('restrict a single-cluster writer to its cluster', async () => {
     expect(prodWriter.clusterOnly).toEqual({ id: prod, name: 'prod' });
-    expect(await captureErrorCode(() => prodWriter.clusterIdOf('test'))).toBe('key.wrong-cluster');
+    expect(await captureErrorCode(() => prodWriter.getClusterId('test'))).toBe('key.wrong-cluster');
     expect(await captureErrorCode(() => prodWriter.metadataKey(test, 1))).toBe('key.wrong-cluster');
-    expect(await captureErrorCode(() => prodWriter.idKey(test, 1))).toBe('key.wrong-cluster');
+    expect(await captureErrorCode(() => prodWriter.rowHashKey(test, 1))).toBe('key.wrong-cluster');
     expect(await captureErrorCode(() => prodWriter.metadataKey(undefined, 1))).toBe('key.wrong-cluster');
   });
 
@@ -141,7 +141,7 @@ describe('a rotation', () => {
     const after = createOwnerRing(rotated);
     expect(after.epoch).toBe(2);
     const opener = createSectionDecrypter(after.dataPrivateKey(1), chunk.enc, context, 1);
-    expect(Buffer.from(opener.open(0, chunk.ciphertexts[0]!)).toString()).toBe('rows');
+    expect(Buffer.from(opener.decrypt(0, chunk.ciphertexts[0]!)).toString()).toBe('rows');
     for (const ring of [
       createCredentialRing(issueWriterCredential(rotated)),
       createCredentialRing(issueWriterCredential(rotated, 'prod')),
@@ -156,7 +156,7 @@ describe('a rotation', () => {
   it('prevents old credentials from reading new objects', async () => {
     for (const ring of [writer, prodWriter, maintenanceRing]) {
       expect(await captureErrorCode(() => ring.metadataKey(prod, 2))).toBe('key.epoch');
-      expect(await captureErrorCode(() => ring.keeperPublicKey(2))).toBe('key.epoch');
+      expect(await captureErrorCode(() => ring.maintenancePublicKey(2))).toBe('key.epoch');
     }
     const context = contextIn(prod, 'table', 2);
     const ciphertext = encryptMetadata(

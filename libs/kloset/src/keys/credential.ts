@@ -67,24 +67,24 @@ export function issueWriterCredential(
   clusterName?: string,
   now: Date = new Date(),
 ): WriterCredential {
-  const { store, nameKey, current } = bundle;
+  const { store, nameKey, current: currentEpoch } = bundle;
   const ownerRing = createOwnerRing(bundle);
   const cluster =
-    clusterName === undefined ? undefined : { id: ownerRing.clusterIdOf(clusterName), name: clusterName };
+    clusterName === undefined ? undefined : { id: ownerRing.getClusterId(clusterName), name: clusterName };
   return {
     role: 'writer',
     store,
     issued: now.toISOString(),
     reach: cluster === undefined ? { to: 'store', nameKey } : { to: 'cluster', ...cluster },
     announcingPublicKey: ownerRing.announcingPublicKey(),
-    current,
+    current: currentEpoch,
     epochs: bundle.epochs.map(({ epoch, created, metadataKey, idKey }) => ({
       epoch,
       created,
       dataPublicKey: ownerRing.dataPublicKey(epoch),
       metadataKey: cluster === undefined ? metadataKey : ownerRing.metadataKey(cluster.id, epoch),
-      idKey: cluster === undefined ? idKey : ownerRing.idKey(cluster.id, epoch),
-      keeperPublicKey: ownerRing.keeperPublicKey(epoch),
+      idKey: cluster === undefined ? idKey : ownerRing.rowHashKey(cluster.id, epoch),
+      keeperPublicKey: ownerRing.maintenancePublicKey(epoch),
     })),
   };
 }
@@ -93,14 +93,14 @@ export function issueMaintenanceCredential(
   bundle: MasterBundle,
   now: Date = new Date(),
 ): MaintenanceCredential {
-  const { store, nameKey, current, epochs } = bundle;
+  const { store, nameKey, current: currentEpoch, epochs } = bundle;
   return {
     role: 'keeper',
     store,
     issued: now.toISOString(),
     nameKey,
     announcingPublicKey: createOwnerRing(bundle).announcingPublicKey(),
-    current,
+    current: currentEpoch,
     epochs: epochs.map(({ epoch, created, metadataKey, keeperKey }) => ({
       epoch,
       created,
@@ -114,27 +114,33 @@ export function createCredentialRing(credential: Credential): KeyRing {
   return credential.role === 'writer' ? createWriterRing(credential) : createMaintenanceRing(credential);
 }
 
-function createWriterRing({ store, reach, current, epochs, announcingPublicKey }: WriterCredential): KeyRing {
+function createWriterRing({
+  store,
+  reach: clusterScope,
+  current: currentEpoch,
+  epochs,
+  announcingPublicKey,
+}: WriterCredential): KeyRing {
   // A single-cluster credential already holds the derived keys, and the key ring rejects all other clusters.
   const keyForCluster = (key: Uint8Array, purpose: ClusterKeyPurpose, cluster: string | undefined) =>
-    reach.to === 'cluster' ? key : deriveClusterKey(key, purpose, store, cluster);
+    clusterScope.to === 'cluster' ? key : deriveClusterKey(key, purpose, store, cluster);
   return createKeyRing({
     store,
     role: 'writer',
-    current,
+    currentEpoch,
     announcingPublicKey: () => announcingPublicKey,
-    clusterOnly: reach.to === 'cluster' ? { id: reach.id, name: reach.name } : undefined,
-    clusterIdOf: (name) =>
-      reach.to === 'cluster'
-        ? getClusterIdOrRejectOtherName(reach, name)
-        : deriveClusterId(reach.nameKey, store, name),
+    clusterOnly: clusterScope.to === 'cluster' ? { id: clusterScope.id, name: clusterScope.name } : undefined,
+    getClusterId: (name) =>
+      clusterScope.to === 'cluster'
+        ? getClusterIdOrRejectOtherName(clusterScope, name)
+        : deriveClusterId(clusterScope.nameKey, store, name),
     epochs: epochs.map((keys) => ({
       epoch: keys.epoch,
       created: keys.created,
       metadataKey: (cluster) => keyForCluster(keys.metadataKey, 'cluster-metadata-key', cluster),
-      idKey: (cluster) => keyForCluster(keys.idKey, 'cluster-row-id-key', cluster),
+      rowHashKey: (cluster) => keyForCluster(keys.idKey, 'cluster-row-id-key', cluster),
       dataPublicKey: () => keys.dataPublicKey,
-      keeperPublicKey: () => keys.keeperPublicKey,
+      maintenancePublicKey: () => keys.keeperPublicKey,
     })),
   });
 }
@@ -142,22 +148,22 @@ function createWriterRing({ store, reach, current, epochs, announcingPublicKey }
 function createMaintenanceRing({
   store,
   nameKey,
-  current,
+  current: currentEpoch,
   epochs,
   announcingPublicKey,
 }: MaintenanceCredential): KeyRing {
   return createKeyRing({
     store,
     role: 'keeper',
-    current,
+    currentEpoch,
     announcingPublicKey: () => announcingPublicKey,
-    clusterIdOf: (name) => deriveClusterId(nameKey, store, name),
+    getClusterId: (name) => deriveClusterId(nameKey, store, name),
     epochs: epochs.map((keys) => ({
       epoch: keys.epoch,
       created: keys.created,
       metadataKey: (cluster) => deriveClusterKey(keys.metadataKey, 'cluster-metadata-key', store, cluster),
-      keeperKey: () => keys.keeperKey,
-      keeperPublicKey: () => deriveSigningPublicKey(keys.keeperKey),
+      maintenancePrivateKey: () => keys.keeperKey,
+      maintenancePublicKey: () => deriveSigningPublicKey(keys.keeperKey),
     })),
   });
 }

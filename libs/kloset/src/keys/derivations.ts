@@ -1,6 +1,6 @@
 import { createHash, createHmac } from 'node:crypto';
 import { KlosetStoreError } from '../errors.ts';
-import { deriveKey, toIdBytes, lengthPrefixed } from '../crypto/object-context.ts';
+import { deriveKey, toIdBytes, joinLengthPrefixed } from '../crypto/object-context.ts';
 
 const ID_BYTES = 16;
 
@@ -16,7 +16,7 @@ export type ClusterKeyPurpose = 'cluster-metadata-key' | 'cluster-row-id-key';
  */
 export function deriveStoreId(storeSecret: Uint8Array): string {
   return createHash('sha256')
-    .update(lengthPrefixed('etcd-kloset/v1/store-id', storeSecret))
+    .update(joinLengthPrefixed('etcd-kloset/v1/store-id', storeSecret))
     .digest()
     .subarray(0, ID_BYTES)
     .toString('hex');
@@ -40,7 +40,7 @@ export function deriveClusterId(nameKey: Uint8Array, store: string, name: string
     );
   }
   return createHmac('sha256', nameKey)
-    .update(lengthPrefixed('etcd-kloset/v1/cluster-id', toIdBytes(store), name))
+    .update(joinLengthPrefixed('etcd-kloset/v1/cluster-id', toIdBytes(store), name))
     .digest()
     .subarray(0, ID_BYTES)
     .toString('hex');

@@ -2,15 +2,15 @@ import { KlosetStoreError } from '../errors.ts';
 
 /** Typed access to the fields of a JSON object. A missing or invalid field throws `key.unreadable`. */
 export interface Fields {
-  text(name: string): string;
+  readString(name: string): string;
   /** 32 hex digits. */
-  id(name: string): string;
+  readHexId(name: string): string;
   /** An integer of at least 1. */
-  count(name: string): number;
+  readPositiveInteger(name: string): number;
   /** Bytes of a fixed length, written in base64url. */
-  bytes(name: string, length: number): Uint8Array;
-  fields(name: string): Fields;
-  list(name: string): Fields[];
+  readBytes(name: string, length: number): Uint8Array;
+  readObject(name: string): Fields;
+  readObjectList(name: string): Fields[];
   has(name: string): boolean;
 }
 
@@ -40,14 +40,14 @@ function createFieldReader(value: unknown, description: string): Fields {
   };
   return {
     has: hasField,
-    text: readString,
-    id(name) {
+    readString,
+    readHexId(name) {
       const fieldText = readString(name);
       if (!/^[0-9a-f]{32}$/.test(fieldText))
         throw unreadableKeyError(description, `"${name}" is not an id of 32 hex digits`);
       return fieldText;
     },
-    count(name) {
+    readPositiveInteger(name) {
       const fieldValue = getField(name);
       if (
         typeof fieldValue !== 'number' ||
@@ -59,7 +59,7 @@ function createFieldReader(value: unknown, description: string): Fields {
       }
       return fieldValue;
     },
-    bytes(name, length) {
+    readBytes(name, length) {
       const fieldText = readString(name);
       const bytes = Buffer.from(fieldText, 'base64url');
       if (bytes.length !== length || bytes.toString('base64url') !== fieldText) {
@@ -67,8 +67,8 @@ function createFieldReader(value: unknown, description: string): Fields {
       }
       return new Uint8Array(bytes);
     },
-    fields: (name) => createFieldReader(getField(name), description),
-    list(name) {
+    readObject: (name) => createFieldReader(getField(name), description),
+    readObjectList(name) {
       const fieldValue = getField(name);
       if (!Array.isArray(fieldValue)) throw unreadableKeyError(description, `"${name}" is not a list`);
       return fieldValue.map((element) => createFieldReader(element, description));

@@ -66,11 +66,11 @@ export async function encryptMasterKeys(bundle: MasterBundle, keyFor: KeyFileFor
  */
 export function readRecipientKinds({ name, bytes }: NamedKeyFile): KeyFileKind[] {
   const header = Buffer.from(bytes).toString('latin1').split('\n--- ', 1)[0]!;
-  const types = [...header.matchAll(/^-> (\S+)/gm)].map(([, type]) => type);
-  if (!header.startsWith('age-encryption.org/v1\n') || types.length === 0) {
+  const stanzaTypes = [...header.matchAll(/^-> (\S+)/gm)].map(([, type]) => type);
+  if (!header.startsWith('age-encryption.org/v1\n') || stanzaTypes.length === 0) {
     throw damagedFileError(name, 'it is not an age file');
   }
-  return types.map((type) => KIND_OF_STANZA.get(type!) ?? 'other');
+  return stanzaTypes.map((type) => KIND_OF_STANZA.get(type!) ?? 'other');
 }
 
 const KIND_OF_STANZA: ReadonlyMap<string, KeyFileKind> = new Map([
@@ -116,10 +116,10 @@ export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecret
   }
   // This identity is tried last. If it is reached, no secret matched, which distinguishes a wrong key from a
   // damaged file.
-  const attempts = { all: false };
+  const identitiesTried = { all: false };
   const sentinelIdentity: Identity = {
     unwrapFileKey() {
-      attempts.all = true;
+      identitiesTried.all = true;
       return null;
     },
   };
@@ -130,7 +130,7 @@ export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecret
     // command's start-up time.
     plaintext = await buffer(await decrypter.decrypt(new Blob([Buffer.from(file.bytes)]).stream()));
   } catch (error) {
-    if (attempts.all) throw wrongSecretError([file], usesPassphrase, secrets);
+    if (identitiesTried.all) throw wrongSecretError([file], usesPassphrase, secrets);
     throw damagedFileError(file.name, isKlosetError(error) ? error.message : 'it is damaged', error);
   }
   return parseMasterBundle(plaintext, file.name);
@@ -264,19 +264,19 @@ function wrongSecretError(
       : files.length === 1
         ? `The key file ${names} does not open with the ${secretKinds} that was given`
         : `None of the ${files.length} key files (${names}) opens with the ${secretKinds} that was given`;
-  const damageNotes = damaged.map(({ message }) => ` ${message}`).join('');
+  const damageMessages = damaged.map(({ message }) => ` ${message}`).join('');
   const code = byPassphrase ? 'key.wrong-passphrase' : 'key.wrong-identity';
-  return new KlosetStoreError(code, `${message}.${damageNotes}`, {
+  return new KlosetStoreError(code, `${message}.${damageMessages}`, {
     advice: formatWrongSecretAdvice(files, secrets),
   });
 }
 
 function formatWrongSecretAdvice(files: readonly NamedKeyFile[], secrets: OwnerSecrets): string {
-  const kinds = files.flatMap(readRecipientKinds);
-  if (!kinds.includes('passphrase') && secrets.identities.length === 0) {
+  const recipientKinds = files.flatMap(readRecipientKinds);
+  if (!recipientKinds.includes('passphrase') && secrets.identities.length === 0) {
     return 'These key files are for identities: give one with --key-file.';
   }
-  if (kinds.every((kind) => kind === 'passphrase') && secrets.passphrases.length === 0) {
+  if (recipientKinds.every((kind) => kind === 'passphrase') && secrets.passphrases.length === 0) {
     return 'These key files are for passphrases: give --passphrase-file.';
   }
   const pasteMistakes = [...new Set(secrets.passphrases.flatMap(findPasteMistakes))];

@@ -33,19 +33,19 @@ export interface KeyRing {
    * Returns the id of a cluster's folder.
    * @throws `key.wrong-cluster` for a cluster other than `clusterOnly`
    */
-  clusterIdOf(name: string): string;
+  getClusterId(name: string): string;
   /** Returns the metadata key (32 bytes) for `sealMetadata`. Every role has it. @throws `key.wrong-cluster` */
   metadataKey(cluster: string | undefined, epoch: number): Uint8Array;
   /** Returns the id key (32 bytes) for `createRowHasher`. @throws `key.needs-writer`, `key.wrong-cluster` */
-  idKey(cluster: string | undefined, epoch: number): Uint8Array;
+  rowHashKey(cluster: string | undefined, epoch: number): Uint8Array;
   /** Returns the epoch's public data key (1,216 bytes) for `sealTo`. @throws `key.needs-writer` */
   dataPublicKey(epoch: number): Uint8Array;
   /** Returns the epoch's private data key (32 bytes) for `openWith`. @throws `key.needs-owner` */
   dataPrivateKey(epoch: number): Uint8Array;
   /** Returns the epoch's private maintenance key (32 bytes) for `signAsKeeper`. @throws `key.needs-keeper` */
-  keeperKey(epoch: number): Uint8Array;
+  maintenancePrivateKey(epoch: number): Uint8Array;
   /** Returns the epoch's public maintenance key (32 bytes) for `checkKeeperSignature`. Every role has it. */
-  keeperPublicKey(epoch: number): Uint8Array;
+  maintenancePublicKey(epoch: number): Uint8Array;
   /**
    * 32 bytes, for verifying that an owner of the current epoch announced the next one. Undefined in
    * credentials from earlier releases.
@@ -58,30 +58,30 @@ interface HeldEpoch {
   readonly epoch: number;
   readonly created: string;
   readonly metadataKey: (cluster: string | undefined) => Uint8Array;
-  readonly idKey?: (cluster: string | undefined) => Uint8Array;
+  readonly rowHashKey?: (cluster: string | undefined) => Uint8Array;
   readonly dataPublicKey?: () => Uint8Array;
   readonly dataPrivateKey?: () => Uint8Array;
-  readonly keeperKey?: () => Uint8Array;
-  readonly keeperPublicKey: () => Uint8Array;
+  readonly maintenancePrivateKey?: () => Uint8Array;
+  readonly maintenancePublicKey: () => Uint8Array;
 }
 
 interface HeldKeys {
   readonly store: string;
   readonly role: KeyRole;
   readonly clusterOnly?: ClusterRef;
-  readonly current: number;
+  readonly currentEpoch: number;
   readonly epochs: readonly HeldEpoch[];
   readonly announcingPublicKey: () => Uint8Array | undefined;
-  readonly clusterIdOf: (name: string) => string;
+  readonly getClusterId: (name: string) => string;
 }
 
 /** Builds a key ring that derives each key once and caches it. */
 export function createKeyRing(keys: HeldKeys): KeyRing {
-  const epochs = new Map(keys.epochs.map((epoch) => [epoch.epoch, epoch]));
+  const keysByEpoch = new Map(keys.epochs.map((epoch) => [epoch.epoch, epoch]));
   const derivedKeys = new Map<string, Uint8Array>();
 
   const requireEpochKeys = (epoch: number): HeldEpoch =>
-    epochs.get(epoch) ?? throwError(unknownEpochError(keys, epoch));
+    keysByEpoch.get(epoch) ?? throwError(unknownEpochError(keys, epoch));
   const memoize = (name: string, make: () => Uint8Array): Uint8Array => {
     let key = derivedKeys.get(name);
     if (key === undefined) derivedKeys.set(name, (key = make()));
@@ -96,18 +96,18 @@ export function createKeyRing(keys: HeldKeys): KeyRing {
     store: keys.store,
     role: keys.role,
     clusterOnly: keys.clusterOnly,
-    epoch: keys.current,
+    epoch: keys.currentEpoch,
     epochs: keys.epochs.map(({ epoch, created }) => ({ epoch, created })),
-    clusterIdOf: keys.clusterIdOf,
+    getClusterId: keys.getClusterId,
     metadataKey(cluster, epoch) {
       requireClusterAccess(cluster);
       const { metadataKey } = requireEpochKeys(epoch);
       return memoize(`metadata ${epoch} ${cluster ?? ''}`, () => metadataKey(cluster));
     },
-    idKey(cluster, epoch) {
+    rowHashKey(cluster, epoch) {
       requireClusterAccess(cluster);
-      const idKey = requireEpochKeys(epoch).idKey ?? throwError(needsWriterError(keys));
-      return memoize(`id ${epoch} ${cluster ?? ''}`, () => idKey(cluster));
+      const deriveRowHashKey = requireEpochKeys(epoch).rowHashKey ?? throwError(needsWriterError(keys));
+      return memoize(`id ${epoch} ${cluster ?? ''}`, () => deriveRowHashKey(cluster));
     },
     dataPublicKey: (epoch) =>
       memoize(`public ${epoch}`, requireEpochKeys(epoch).dataPublicKey ?? throwError(needsWriterError(keys))),
@@ -116,13 +116,13 @@ export function createKeyRing(keys: HeldKeys): KeyRing {
         `private ${epoch}`,
         requireEpochKeys(epoch).dataPrivateKey ?? throwError(needsOwnerError(keys.role)),
       ),
-    keeperKey: (epoch) =>
+    maintenancePrivateKey: (epoch) =>
       memoize(
         `maintenance ${epoch}`,
-        requireEpochKeys(epoch).keeperKey ?? throwError(needsMaintenanceKeyError(keys)),
+        requireEpochKeys(epoch).maintenancePrivateKey ?? throwError(needsMaintenanceKeyError(keys)),
       ),
-    keeperPublicKey: (epoch) =>
-      memoize(`maintenance public ${epoch}`, requireEpochKeys(epoch).keeperPublicKey),
+    maintenancePublicKey: (epoch) =>
+      memoize(`maintenance public ${epoch}`, requireEpochKeys(epoch).maintenancePublicKey),
     announcingPublicKey: keys.announcingPublicKey,
   };
 }
@@ -171,13 +171,13 @@ function wrongClusterError({ clusterOnly, role }: HeldKeys, clusterId: string | 
   );
 }
 
-function unknownEpochError({ role, current }: HeldKeys, epoch: number): KlosetStoreError {
+function unknownEpochError({ role, currentEpoch }: HeldKeys, epoch: number): KlosetStoreError {
   return new KlosetStoreError(
     'key.epoch',
-    epoch > current
-      ? `This object needs key epoch ${epoch}, but the given ${describeRole(role)} key is from epoch ${current}: the keys were rotated since.`
+    epoch > currentEpoch
+      ? `This object needs key epoch ${epoch}, but the given ${describeRole(role)} key is from epoch ${currentEpoch}: the keys were rotated since.`
       : `This object needs key epoch ${epoch}, which the given ${describeRole(role)} key does not include.`,
-    { advice: "Ask the store's owner for a new key.", context: { epoch, current } },
+    { advice: "Ask the store's owner for a new key.", context: { epoch, current: currentEpoch } },
   );
 }
 

@@ -51,7 +51,7 @@ export function classifyRetiredKeyWrite(
 interface TimelySnapshots {
   readonly ids: readonly string[];
   /** Whether a snapshot may be selected as the latest snapshot, given its `LateArrival` classification. */
-  readonly counts: (lateArrival: LateArrival | undefined) => boolean;
+  readonly isEligibleAsLatest: (lateArrival: LateArrival | undefined) => boolean;
   /** A warning for the user, if newer snapshots were excluded. */
   readonly doubt: string | undefined;
 }
@@ -62,7 +62,7 @@ interface TimelySnapshots {
  *
  * @param ids sorted
  */
-export async function excludeRetiredKeySnapshots(
+export async function dropTrailingRetiredKeySnapshots(
   ids: readonly string[],
   classify: (id: string) => Promise<LateArrival | undefined>,
 ): Promise<TimelySnapshots> {
@@ -78,11 +78,11 @@ export async function excludeRetiredKeySnapshots(
 function limitEligibleSnapshots(
   ids: readonly string[],
   end: number,
-  isEligible: TimelySnapshots['counts'],
+  isEligible: TimelySnapshots['isEligibleAsLatest'],
 ): TimelySnapshots {
   const warning =
     end === ids.length || end === 0
       ? undefined
       : `${ids.at(-1)!} was written with retired keys: the latest snapshot is ${ids[end - 1]!}`;
-  return { ids: ids.slice(0, end), counts: isEligible, doubt: warning };
+  return { ids: ids.slice(0, end), isEligibleAsLatest: isEligible, doubt: warning };
 }

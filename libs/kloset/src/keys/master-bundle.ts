@@ -77,19 +77,19 @@ export function createOwnerRing({ store, storeSecret, nameKey, current, epochs }
   return createKeyRing({
     store,
     role: 'owner',
-    current,
+    currentEpoch: current,
     announcingPublicKey: () =>
       deriveSigningPublicKey(deriveAnnouncementSigningKey(storeSecret, epochs.at(-1)!.dataPrivateKey)),
-    clusterIdOf: (name) => deriveClusterId(nameKey, store, name),
+    getClusterId: (name) => deriveClusterId(nameKey, store, name),
     epochs: epochs.map((keys) => ({
       epoch: keys.epoch,
       created: keys.created,
       metadataKey: (cluster) => deriveClusterKey(keys.metadataKey, 'cluster-metadata-key', store, cluster),
-      idKey: (cluster) => deriveClusterKey(keys.idKey, 'cluster-row-id-key', store, cluster),
+      rowHashKey: (cluster) => deriveClusterKey(keys.idKey, 'cluster-row-id-key', store, cluster),
       dataPublicKey: () => deriveXWingPublicKey(keys.dataPrivateKey),
       dataPrivateKey: () => keys.dataPrivateKey,
-      keeperKey: () => keys.keeperKey,
-      keeperPublicKey: () => deriveSigningPublicKey(keys.keeperKey),
+      maintenancePrivateKey: () => keys.keeperKey,
+      maintenancePublicKey: () => deriveSigningPublicKey(keys.keeperKey),
     })),
   });
 }
@@ -122,7 +122,7 @@ export function encodeMasterBundle(bundle: MasterBundle): Uint8Array {
 export function parseMasterBundle(json: Uint8Array, name: string): MasterBundle {
   const description = `The content of the key file ${name}`;
   const fields = parseFields(json, description);
-  if (!fields.has('what') || fields.text('what') !== BUNDLE_TYPE) {
+  if (!fields.has('what') || fields.readString('what') !== BUNDLE_TYPE) {
     throw new KlosetStoreError(
       'key.wrong-kind',
       `The key file ${name} was decrypted, but it contains no master keys.`,
@@ -131,13 +131,13 @@ export function parseMasterBundle(json: Uint8Array, name: string): MasterBundle 
       },
     );
   }
-  requireSupportedKeyFormat(fields.count('format'), `The key file ${name}`);
+  requireSupportedKeyFormat(fields.readPositiveInteger('format'), `The key file ${name}`);
   const bundle = {
-    store: fields.id('store'),
-    storeSecret: fields.bytes('storeSecret', KEY_BYTES),
-    nameKey: fields.bytes('nameKey', KEY_BYTES),
-    current: fields.count('current'),
-    epochs: fields.list('epochs').map(parseEpoch),
+    store: fields.readHexId('store'),
+    storeSecret: fields.readBytes('storeSecret', KEY_BYTES),
+    nameKey: fields.readBytes('nameKey', KEY_BYTES),
+    current: fields.readPositiveInteger('current'),
+    epochs: fields.readObjectList('epochs').map(parseEpoch),
   };
   requireEpochsInOrder(bundle, description);
   if (deriveStoreId(bundle.storeSecret) !== bundle.store) {
@@ -154,12 +154,12 @@ export function parseMasterBundle(json: Uint8Array, name: string): MasterBundle 
 
 function parseEpoch(fields: Fields): MasterEpoch {
   return {
-    epoch: fields.count('epoch'),
-    created: fields.text('created'),
-    dataPrivateKey: fields.bytes('dataPrivateKey', X_WING.privateKeyBytes),
-    metadataKey: fields.bytes('metadataKey', KEY_BYTES),
-    idKey: fields.bytes('idKey', KEY_BYTES),
-    keeperKey: fields.bytes('keeperKey', KEY_BYTES),
+    epoch: fields.readPositiveInteger('epoch'),
+    created: fields.readString('created'),
+    dataPrivateKey: fields.readBytes('dataPrivateKey', X_WING.privateKeyBytes),
+    metadataKey: fields.readBytes('metadataKey', KEY_BYTES),
+    idKey: fields.readBytes('idKey', KEY_BYTES),
+    keeperKey: fields.readBytes('keeperKey', KEY_BYTES),
   };
 }
 

@@ -25,7 +25,7 @@ export function registerInMemorySecret(name: string, text: string): void {
 }
 
 /** Reads a secret file so that {@link readSecretFile} can read it again afterwards, even if it is a pipe. */
-export async function peekSecretFile(file: string, description: string): Promise<string> {
+export async function readSecretFileAndCachePipe(file: string, description: string): Promise<string> {
   const secret = await readSecretFile(file, description);
   if (!inMemorySecrets.has(file) && !(await stat(file)).isFile()) peekedPipes.set(file, secret);
   return secret.text;

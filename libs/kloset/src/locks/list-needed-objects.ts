@@ -156,31 +156,31 @@ const MAX_VERSIONS = 16;
  */
 export async function readObjectsNeededByAnyVersion(
   storage: Storage,
-  record: string,
+  recordName: string,
   signal: AbortSignal | undefined,
 ): Promise<NeededObject[] | undefined> {
   const versionReaders = [
-    () => readUnverifiedObject({ storage }, record, MAX_RECORD_BYTES, signal),
-    ...(await listOlderVersions(storage, record, signal)).map(
-      (version) => () => storage.versions!.get(record, version, { maxBytes: MAX_RECORD_BYTES, signal }),
+    () => readUnverifiedObject({ storage }, recordName, MAX_RECORD_BYTES, signal),
+    ...(await sampleOlderVersions(storage, recordName, signal)).map(
+      (version) => () => storage.versions!.get(recordName, version, { maxBytes: MAX_RECORD_BYTES, signal }),
     ),
   ];
   let neededObjects: NeededObject[] | undefined;
   for (const readVersion of versionReaders) {
     const versionNeeds = await ignoreObjectError(
-      readVersion().then((bytes) => parseSnapshotRecord(bytes, record).needs),
+      readVersion().then((bytes) => parseSnapshotRecord(bytes, recordName).needs),
     );
     if (versionNeeds !== undefined) neededObjects = [...(neededObjects ?? []), ...versionNeeds];
   }
   return neededObjects;
 }
 
-async function listOlderVersions(
+async function sampleOlderVersions(
   { versions }: Storage,
-  record: string,
+  recordName: string,
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
-  const allVersions = (versions && (await ignoreObjectError(versions.list(record, { signal })))) ?? [];
+  const allVersions = (versions && (await ignoreObjectError(versions.list(recordName, { signal })))) ?? [];
   const noncurrentVersions = allVersions.filter(({ isCurrent }) => !isCurrent).map(({ version }) => version);
   if (noncurrentVersions.length <= MAX_VERSIONS) return noncurrentVersions;
   return [...noncurrentVersions.slice(-MAX_VERSIONS / 2), ...noncurrentVersions.slice(0, MAX_VERSIONS / 2)];

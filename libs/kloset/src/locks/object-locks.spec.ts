@@ -38,7 +38,7 @@ afterEach(() => test.remove());
 
 const lock: ObjectLock = {
   requestedTerms: { mode: 'compliance', days: 30 },
-  verify: () =>
+  verifyEnforcement: () =>
     Promise.resolve({
       enabled: true,
       byDefault: undefined,

@@ -65,7 +65,7 @@ export async function summarizeObjectLocks(
   options: LockOptions = {},
 ): Promise<LockSurvey> {
   const survey = createLockSurvey();
-  await forEachNeededObjectLock(store, options, survey, () => Promise.resolve());
+  await surveyAndVisitObjectLocks(store, options, survey, () => Promise.resolve());
   return survey;
 }
 
@@ -76,7 +76,7 @@ interface LockedObject {
 }
 
 /** Reads the lock of every needed object, adds it to the survey, and passes it to `visit`. */
-async function forEachNeededObjectLock(
+async function surveyAndVisitObjectLocks(
   { storage }: Pick<Store, 'storage'>,
   { cluster, ring, signal, progress, now = () => new Date() }: LockOptions,
   survey: LockSurvey,
@@ -113,14 +113,14 @@ function createForgottenIdsReader(store: Store, ring: KeyRing): ReadForgottenIds
 
 function addToSurvey(
   survey: LockSurvey,
-  { name, isDoubtful }: NeededName,
+  { name, isDoubtful: mayBeTampered }: NeededName,
   bytes: number,
   state: LockState | undefined,
   now: Date,
 ): void {
   survey.objects++;
   survey.bytes += bytes;
-  if (isDoubtful === true) addToCountedNames(survey.doubtful, name);
+  if (mayBeTampered === true) addToCountedNames(survey.doubtful, name);
   if (state?.mode === 'unknown') addToCountedNames(survey.unknown, name);
   if (isLocked(state, now)) survey.locked++;
   else addToCountedNames(survey.unlocked, name);
@@ -208,21 +208,21 @@ export async function extendLocks(
   const lock = requireLockSupport(storage);
   const initialSurvey = createLockSurvey();
   const failures: CountedNames = { count: 0, names: [] };
-  let reason: string | undefined;
+  let firstFailureMessage: string | undefined;
   let extendedCount = 0;
   let unchangedCount = 0;
-  const startedAt = now().getTime();
+  const startedAtMs = now().getTime();
   // Servers store whole seconds, and some reject fractions.
-  const lockedUntil = new Date(Math.ceil((startedAt + days * DAY_MS) / 1000) * 1000);
-  const minLockExpiry = new Date(startedAt + (days * DAY_MS) / 2);
+  const lockedUntil = new Date(Math.ceil((startedAtMs + days * DAY_MS) / 1000) * 1000);
+  const minLockExpiry = new Date(startedAtMs + (days * DAY_MS) / 2);
 
   const recordFailure = (name: string, error: unknown): void => {
-    const failure = describeObjectErrorOrRethrow(error);
-    reason ??= failure;
+    const failureMessage = describeObjectErrorOrRethrow(error);
+    firstFailureMessage ??= failureMessage;
     addToCountedNames(failures, name);
   };
 
-  await forEachNeededObjectLock({ storage }, options, initialSurvey, async (lockedObject) => {
+  await surveyAndVisitObjectLocks({ storage }, options, initialSurvey, async (lockedObject) => {
     if (!(await needsLockExtension(storage, lockedObject, minLockExpiry, signal))) {
       unchangedCount++;
       return;
@@ -245,13 +245,13 @@ export async function extendLocks(
     extended: extendedCount,
     enough: unchangedCount,
     failed: failures,
-    reason,
+    reason: firstFailureMessage,
   };
 }
 
 async function needsLockExtension(
   storage: Storage,
-  { needed: { name, isDoubtful }, state }: LockedObject,
+  { needed: { name, isDoubtful: mayBeTampered }, state }: LockedObject,
   minLockExpiry: Date,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
@@ -259,7 +259,7 @@ async function needsLockExtension(
   // checked, because setting a lock date would replace that period.
   const isHeld = state?.mode === 'event-hold' || state?.mode === 'unknown';
   if (!isHeld && (state?.until === undefined || state.until < minLockExpiry)) return true;
-  return isDoubtful ?? (await hasOlderVersion(storage, name, signal));
+  return mayBeTampered ?? (await hasOlderVersion(storage, name, signal));
 }
 
 async function hasOlderVersion(
@@ -284,7 +284,7 @@ export async function testLockEnforcement(
   { lock }: Pick<Storage, 'lock'>,
   signal?: AbortSignal,
 ): Promise<LockReport | undefined> {
-  return lock?.verify({ signal });
+  return lock?.verifyEnforcement({ signal });
 }
 
 /**

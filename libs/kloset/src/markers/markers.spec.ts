@@ -8,7 +8,7 @@ import {
 } from '../keys/credential.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { clusterByName, type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
-import { putMarker, putReport, readMarker, readValidMarkers } from './markers.ts';
+import { putMarkerUnlessValidExists, putReport, readMarker, readValidMarkers } from './markers.ts';
 
 let test: TestStore;
 let cluster: Cluster;
@@ -27,9 +27,9 @@ describe('a marker', () => {
       ...cluster,
       ring: createCredentialRing(issueMaintenanceCredential(test.bundle)),
     };
-    expect(await putMarker(maintenanceCluster, 'forgotten', id, { why: 'beyond 7 days' }, now)).toBe(
-      'created',
-    );
+    expect(
+      await putMarkerUnlessValidExists(maintenanceCluster, 'forgotten', id, { why: 'beyond 7 days' }, now),
+    ).toBe('created');
     const writer = { ...cluster, ring: createCredentialRing(issueWriterCredential(test.bundle, 'prod')) };
     for (const reader of [cluster, maintenanceCluster, writer]) {
       expect(await readMarker(reader, 'forgotten', id)).toEqual({
@@ -39,18 +39,18 @@ describe('a marker', () => {
       });
     }
     expect((await listClusterObjects(cluster)).markers.forgotten).toEqual([id]);
-    expect(await putMarker(maintenanceCluster, 'forgotten', id, {}, now)).toBe('exists');
+    expect(await putMarkerUnlessValidExists(maintenanceCluster, 'forgotten', id, {}, now)).toBe('exists');
   });
 
   it('cannot be written with a writer key', async () => {
     const writer = { ...cluster, ring: createCredentialRing(issueWriterCredential(test.bundle)) };
-    expect(await captureErrorCode(() => putMarker(writer, 'forgotten', id, {}, now))).toBe(
+    expect(await captureErrorCode(() => putMarkerUnlessValidExists(writer, 'forgotten', id, {}, now))).toBe(
       'key.needs-keeper',
     );
   });
 
   it('is invalid when copied to another snapshot, cluster or kind', async () => {
-    await putMarker(cluster, 'pinned', id, {}, now);
+    await putMarkerUnlessValidExists(cluster, 'pinned', id, {}, now);
     const bytes = await test.storage.get(markerName(cluster.id, 'pinned', id));
     const elsewhere = clusterByName(test.store, test.ring, 'other');
     await test.storage.put(markerName(cluster.id, 'pinned', other), bytes);
@@ -66,7 +66,7 @@ describe('a marker', () => {
   });
 
   it('is skipped and reported if it is damaged', async () => {
-    for (const each of [id, other]) await putMarker(cluster, 'forgotten', each, {}, now);
+    for (const each of [id, other]) await putMarkerUnlessValidExists(cluster, 'forgotten', each, {}, now);
     await damageObject(test.folder, markerName(cluster.id, 'forgotten', id), (bytes) => flipBit(bytes, 30));
     const refused: unknown[] = [];
     const markers = await readValidMarkers(cluster, 'forgotten', [id, other], (name, error) => {

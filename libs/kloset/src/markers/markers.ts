@@ -48,7 +48,7 @@ const UNENCRYPTED_KINDS: ReadonlySet<string> = new Set<MarkerKind>(['replaced'])
  * @returns `exists` if an existing marker of this kind and id was kept, even one with other fields
  * @throws `key.needs-keeper`; StorageError
  */
-export async function putMarker(
+export async function putMarkerUnlessValidExists(
   cluster: Cluster,
   kind: MarkerKind,
   id: string,
@@ -74,12 +74,12 @@ export async function putMarker(
   return putObject(store, name, object);
 }
 
-/** Like {@link putMarker}, but replaces an existing marker. */
-export async function replaceMarker(...args: Parameters<typeof putMarker>): Promise<void> {
-  if ((await putMarker(...args)) === 'created') return;
+/** Like {@link putMarkerUnlessValidExists}, but replaces an existing marker. */
+export async function replaceMarker(...args: Parameters<typeof putMarkerUnlessValidExists>): Promise<void> {
+  if ((await putMarkerUnlessValidExists(...args)) === 'created') return;
   const [cluster, kind, id] = args;
   await deleteMarker(cluster, kind, id);
-  await putMarker(...args);
+  await putMarkerUnlessValidExists(...args);
 }
 
 /** @throws StorageError */
@@ -90,7 +90,7 @@ export async function deleteMarker(
 ): Promise<void> {
   const name = markerName(folder, kind, id);
   await store.storage.delete(name);
-  await store.cache?.forget(name);
+  await store.cache?.evict(name);
 }
 
 /**
@@ -112,7 +112,7 @@ export async function putReport(
   now: Date,
 ): Promise<string> {
   const id = newTimestampedId(now);
-  await putMarker(cluster, 'report', id, fields, now);
+  await putMarkerUnlessValidExists(cluster, 'report', id, fields, now);
   return id;
 }
 
@@ -235,7 +235,7 @@ export async function readValidMarkers(
 }
 
 /** Whether a `pinned` marker has not expired yet. */
-export function isPinned(marker: Marker): boolean {
+export function isPinUnexpired(marker: Marker): boolean {
   return typeof marker['until'] !== 'string' || Date.parse(marker['until']) > Date.now();
 }
 

@@ -5,7 +5,7 @@ import { CHUNK_KINDS, type ChunkKind, openChunk, encryptChunk } from './chunk-ob
 
 const bundle = addEpoch(createMasterBundle());
 const ring = createOwnerRing(bundle);
-const here = { store: ring.store, cluster: ring.clusterIdOf('prod') };
+const here = { store: ring.store, cluster: ring.getClusterId('prod') };
 const keyIn = (epoch: number) => ({ ...here, epoch });
 const encrypt = (kind: ChunkKind, index: Uint8Array, values: Uint8Array, epoch = 2): Buffer =>
   Buffer.concat(encryptChunk(ring.dataPublicKey(epoch), keyIn(epoch), kind, { index, values }));
@@ -30,8 +30,8 @@ describe('a chunk', () => {
         (kind, one, other, epoch) => {
           const opened = open(encrypt(kind, one, other, epoch));
           expect(opened.kind).toBe(kind);
-          expect(Buffer.from(opened.values()).equals(other)).toBe(true);
-          expect(Buffer.from(opened.index()).equals(one)).toBe(true);
+          expect(Buffer.from(opened.decryptValues()).equals(other)).toBe(true);
+          expect(Buffer.from(opened.decryptIndex()).equals(one)).toBe(true);
         },
       ),
       { numRuns: 8 },
@@ -50,17 +50,19 @@ describe('a chunk', () => {
   });
 
   it('cannot be decrypted in another cluster or store, or with another key', async () => {
-    const elsewhere = { ...here, cluster: ring.clusterIdOf('test') };
-    expect(await captureErrorCode(() => open(object, elsewhere).index())).toBe('seal.does-not-open');
-    expect(await captureErrorCode(() => open(object, { ...here, store: '0'.repeat(32) }).index())).toBe(
-      'seal.does-not-open',
-    );
+    const elsewhere = { ...here, cluster: ring.getClusterId('test') };
+    expect(await captureErrorCode(() => open(object, elsewhere).decryptIndex())).toBe('seal.does-not-open');
+    expect(
+      await captureErrorCode(() => open(object, { ...here, store: '0'.repeat(32) }).decryptIndex()),
+    ).toBe('seal.does-not-open');
     const other = createOwnerRing(createMasterBundle());
     expect(
-      await captureErrorCode(() => openChunk(object, () => other.dataPrivateKey(1), here, 'x').index()),
+      await captureErrorCode(() =>
+        openChunk(object, () => other.dataPrivateKey(1), here, 'x').decryptIndex(),
+      ),
     ).toBe('seal.does-not-open');
     expect(
-      await captureErrorCode(() => openChunk(object, () => ring.dataPrivateKey(1), here, 'x').index()),
+      await captureErrorCode(() => openChunk(object, () => ring.dataPrivateKey(1), here, 'x').decryptIndex()),
     ).toBe('seal.does-not-open');
   });
 
@@ -77,8 +79,8 @@ describe('a chunk', () => {
       const code = await captureErrorCode(() => {
         const opened = open(altered);
         // A flip in one section leaves the other intact, so decrypt both.
-        opened.index();
-        opened.values();
+        opened.decryptIndex();
+        opened.decryptValues();
       });
       expect(['object.malformed', 'store.newer-format', 'seal.does-not-open', 'key.epoch']).toContain(code);
     }

@@ -9,7 +9,7 @@ import { CHUNK_SUITE, createHpkeExporter, type HpkeExporter } from '../crypto/hp
 import {
   decryptionError,
   encodeContext,
-  lengthPrefixed,
+  joinLengthPrefixed,
   type ObjectContext,
   encodeU32,
 } from '../crypto/object-context.ts';
@@ -109,7 +109,7 @@ export function encryptChunk(
  * @param bytes the whole object
  * @returns an `object.too-large` error, or undefined if the chunk fits
  */
-export function checkChunkFitsMemory(bytes: Uint8Array, name: string): KlosetStoreError | undefined {
+export function findChunkTooLargeError(bytes: Uint8Array, name: string): KlosetStoreError | undefined {
   if (bytes.length < HEAD_BYTES) return undefined;
   const head = new DataView(bytes.buffer, bytes.byteOffset);
   const plainBytes = head.getUint32(HEADER_BYTES + 1, true) + head.getUint32(HEADER_BYTES + 9, true);
@@ -131,33 +131,33 @@ export function checkChunkFitsMemory(bytes: Uint8Array, name: string): KlosetSto
 
 export interface OpenChunk {
   readonly kind: ChunkKind;
-  index(): Uint8Array;
-  values(): Uint8Array;
+  decryptIndex(): Uint8Array;
+  decryptValues(): Uint8Array;
   /** Returns both sections, decompressed in Node's thread pool. */
-  sections(): Promise<PayloadSections>;
+  decryptSections(): Promise<PayloadSections>;
 }
 
 /**
  * Opens a chunk. Each section is decrypted only when it is requested.
  *
  * @param bytes the whole object. The caller must have verified its SHA-256 against its name
- * @param privateKeyOf returns the private key of an epoch
+ * @param getPrivateKey returns the private key of an epoch
  * @param name the object's name in the store, for errors
  * @throws `object.malformed`, `store.newer-format`, `seal.does-not-open`
  */
 export function openChunk(
   bytes: Uint8Array,
-  privateKeyOf: (epoch: number) => Uint8Array,
+  getPrivateKey: (epoch: number) => Uint8Array,
   key: Omit<ChunkKey, 'epoch'>,
   name: string,
 ): OpenChunk {
-  const { kind, sizes, reader, opener, head } = parseChunkPrefix(bytes, privateKeyOf, key, name);
-  const ciphertexts = sizes.map((size) => reader.raw(size.sealed));
+  const { kind, sizes, reader, opener: decrypter, head } = parseChunkPrefix(bytes, getPrivateKey, key, name);
+  const ciphertexts = sizes.map((size) => reader.readBytes(size.sealed));
   reader.requireEnd();
   const decryptSection = (i: number): readonly [bytes: Uint8Array, size: number] => {
     const size = sizes[i]!.plain;
     if (size > MAX_PLAIN) throw decompressionError(name, new RangeError(`a section claims ${size} bytes`));
-    return [opener.open(i, ciphertexts[i]!, head), size];
+    return [decrypter.decrypt(i, ciphertexts[i]!, head), size];
   };
   const readSection = (i: number): Uint8Array => {
     const section = decryptSection(i);
@@ -176,13 +176,18 @@ export function openChunk(
       throw decompressionError(name, cause);
     }
   };
-  return { kind, index: () => readSection(0), values: () => readSection(1), sections: readBothSections };
+  return {
+    kind,
+    decryptIndex: () => readSection(0),
+    decryptValues: () => readSection(1),
+    decryptSections: readBothSections,
+  };
 }
 
 /** Parses the bytes before the sections and prepares their decryption. */
 function parseChunkPrefix(
   bytes: Uint8Array,
-  privateKeyOf: (epoch: number) => Uint8Array,
+  getPrivateKey: (epoch: number) => Uint8Array,
   key: Omit<ChunkKey, 'epoch'>,
   name: string,
 ) {
@@ -191,25 +196,25 @@ function parseChunkPrefix(
   const kind = CHUNK_KINDS[reader.u8() - 1];
   if (kind === undefined) throw reader.malformedError('its kind is unknown');
   const sizes = [0, 1].map(() => ({ plain: reader.u32(), sealed: reader.u32() }));
-  const encapsulatedKey = reader.raw(ENC_BYTES);
-  const opener = createSectionDecrypter(
-    privateKeyOf(epoch),
+  const encapsulatedKey = reader.readBytes(ENC_BYTES);
+  const decrypter = createSectionDecrypter(
+    getPrivateKey(epoch),
     encapsulatedKey,
     buildChunkEncryptionContext({ ...key, epoch }),
     sizes.length,
   );
-  return { kind, sizes, reader, opener, head: bytes.subarray(0, HEAD_BYTES) };
+  return { kind, sizes, reader, opener: decrypter, head: bytes.subarray(0, HEAD_BYTES) };
 }
 
 /**
  * Returns the offset at which a chunk's index section ends.
  *
- * @param beginning at least the first {@link CHUNK_PREFIX_BYTES} bytes of the chunk
+ * @param leadingBytes at least the first {@link CHUNK_PREFIX_BYTES} bytes of the chunk
  * @throws `object.malformed`
  */
-export function readIndexEndOffset(beginning: Uint8Array, name: string): number {
-  decodeHeader('KLC', beginning, name);
-  const reader = new ByteReader(beginning.subarray(HEADER_BYTES + 1), name);
+export function readIndexEndOffset(leadingBytes: Uint8Array, name: string): number {
+  decodeHeader('KLC', leadingBytes, name);
+  const reader = new ByteReader(leadingBytes.subarray(HEADER_BYTES + 1), name);
   reader.u32();
   return CHUNK_PREFIX_BYTES + reader.u32();
 }
@@ -224,17 +229,23 @@ export const CHUNK_PREFIX_BYTES = HEAD_BYTES + ENC_BYTES;
  * @throws the errors of {@link openChunk}
  */
 export function decryptIndexSection(
-  beginning: Uint8Array,
-  privateKeyOf: (epoch: number) => Uint8Array,
+  leadingBytes: Uint8Array,
+  getPrivateKey: (epoch: number) => Uint8Array,
   key: Omit<ChunkKey, 'epoch'>,
   name: string,
 ): Uint8Array {
-  const { kind, sizes, reader, opener, head } = parseChunkPrefix(beginning, privateKeyOf, key, name);
-  const [{ plain: plainSize, sealed }] = sizes as [(typeof sizes)[0]];
+  const {
+    kind,
+    sizes,
+    reader,
+    opener: decrypter,
+    head,
+  } = parseChunkPrefix(leadingBytes, getPrivateKey, key, name);
+  const [{ plain: plainSize, sealed: encryptedSize }] = sizes as [(typeof sizes)[0]];
   if (kind !== 'rows' || plainSize > MAX_INDEX)
     throw decompressionError(name, new RangeError('it is not a chunk of rows'));
   try {
-    return decompress(opener.open(0, reader.raw(sealed), head), plainSize);
+    return decompress(decrypter.decrypt(0, reader.readBytes(encryptedSize), head), plainSize);
   } catch (cause) {
     throw cause instanceof KlosetStoreError ? cause : decompressionError(name, cause);
   }
@@ -294,7 +305,7 @@ export function encryptSections(
 /** Decrypts the sections of one chunk individually. */
 interface SectionDecrypter {
   /** @throws `seal.does-not-open` */
-  open(index: number, ciphertext: Uint8Array, aad?: Uint8Array): Uint8Array;
+  decrypt(index: number, ciphertext: Uint8Array, aad?: Uint8Array): Uint8Array;
 }
 
 /**
@@ -314,7 +325,7 @@ export function createSectionDecrypter(
     encodeContext(context),
   );
   return {
-    open(index, ciphertext, aad = NO_AAD) {
+    decrypt(index, ciphertext, aad = NO_AAD) {
       const plaintext = decryptWithOneTimeKey(deriveSectionKey(exporter, index, count), aad, ciphertext);
       if (plaintext === undefined) throw decryptionError(context);
       return plaintext;
@@ -323,7 +334,7 @@ export function createSectionDecrypter(
 }
 
 function deriveSectionKey(exporter: HpkeExporter, index: number, count: number): Uint8Array {
-  return exporter(lengthPrefixed('etcd-kloset/v1/chunk-section', encodeU32(index), encodeU32(count)));
+  return exporter(joinLengthPrefixed('etcd-kloset/v1/chunk-section', encodeU32(index), encodeU32(count)));
 }
 
 function decapsulateSecret(privateKey: Uint8Array, enc: Uint8Array, context: ObjectContext): Uint8Array {

@@ -30,7 +30,7 @@ describe('the encrypted sections of a chunk', () => {
       const altered = Uint8Array.from(enc);
       altered[bit >> 3]! ^= 1 << (bit & 7);
       const open = (): unknown =>
-        createSectionDecrypter(privateKey, altered, context, 1).open(0, ciphertexts[0]!, header);
+        createSectionDecrypter(privateKey, altered, context, 1).decrypt(0, ciphertexts[0]!, header);
       expect(await captureErrorCode(open)).toBe('seal.does-not-open');
     }
   });
@@ -40,7 +40,7 @@ describe('the encrypted sections of a chunk', () => {
     const zero = Uint8Array.from(enc).fill(0, 1088);
     for (const wrong of [enc.subarray(1), new Uint8Array(0), zero]) {
       const open = (): unknown =>
-        createSectionDecrypter(privateKey, wrong, context, 1).open(0, ciphertexts[0]!, header);
+        createSectionDecrypter(privateKey, wrong, context, 1).decrypt(0, ciphertexts[0]!, header);
       expect(await captureErrorCode(open)).toBe('seal.does-not-open');
     }
   });
@@ -48,18 +48,20 @@ describe('the encrypted sections of a chunk', () => {
   it('cannot be swapped, dropped, repeated or used with another header', async () => {
     const { enc, ciphertexts } = encryptSections(publicKey, context, [keys, values]);
     const both = createSectionDecrypter(privateKey, enc, context, 2);
-    expect(await captureErrorCode(() => both.open(0, ciphertexts[1]!, header))).toBe('seal.does-not-open');
-    expect(await captureErrorCode(() => both.open(1, ciphertexts[0]!, header))).toBe('seal.does-not-open');
-    expect(await captureErrorCode(() => both.open(1, ciphertexts[1]!, Buffer.from('Header')))).toBe(
+    expect(await captureErrorCode(() => both.decrypt(0, ciphertexts[1]!, header))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => both.decrypt(1, ciphertexts[0]!, header))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => both.decrypt(1, ciphertexts[1]!, Buffer.from('Header')))).toBe(
       'seal.does-not-open',
     );
-    expect(await captureErrorCode(() => both.open(1, ciphertexts[1]!))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => both.decrypt(1, ciphertexts[1]!))).toBe('seal.does-not-open');
     for (const count of [1, 3]) {
       const other = createSectionDecrypter(privateKey, enc, context, count);
-      expect(await captureErrorCode(() => other.open(0, ciphertexts[0]!, header))).toBe('seal.does-not-open');
+      expect(await captureErrorCode(() => other.decrypt(0, ciphertexts[0]!, header))).toBe(
+        'seal.does-not-open',
+      );
     }
     const second = encryptSections(publicKey, context, [keys, values]);
-    expect(await captureErrorCode(() => both.open(0, second.ciphertexts[0]!, header))).toBe(
+    expect(await captureErrorCode(() => both.decrypt(0, second.ciphertexts[0]!, header))).toBe(
       'seal.does-not-open',
     );
   });
@@ -71,7 +73,9 @@ describe('the encrypted sections of a chunk', () => {
   ])('fail to decrypt in %s', async (_where, change) => {
     const { enc, ciphertexts } = encryptSections(publicKey, context, [keys]);
     const opener = createSectionDecrypter(privateKey, enc, { ...context, ...change }, 1);
-    expect(await captureErrorCode(() => opener.open(0, ciphertexts[0]!, header))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => opener.decrypt(0, ciphertexts[0]!, header))).toBe(
+      'seal.does-not-open',
+    );
   });
 
   it('can be decrypted with another HPKE implementation, as documented', async () => {

@@ -3,7 +3,7 @@ import { decryptMetadata, encryptMetadata, type MetadataKeyAndContext } from '..
 import { deriveKey } from '../crypto/object-context.ts';
 import { KlosetStoreError } from '../errors.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { openChunk, encryptChunk, checkChunkFitsMemory } from './chunk-object.ts';
+import { openChunk, encryptChunk, findChunkTooLargeError } from './chunk-object.ts';
 import { FORMAT_VERSION } from './header.ts';
 
 /** What the encryption of a cluster's etcd credentials depends on. */
@@ -40,7 +40,7 @@ function buildEncryptionParams({
   extraSecret,
 }: CredentialsKey): MetadataKeyAndContext {
   return {
-    key: deriveKey(ring.idKey(cluster, epoch), 'etcd-credentials', [extraSecret ?? '']),
+    key: deriveKey(ring.rowHashKey(cluster, epoch), 'etcd-credentials', [extraSecret ?? '']),
     context: { format: FORMAT_VERSION, store: ring.store, cluster, kind: 'credentials', id: boundTo, epoch },
   };
 }
@@ -73,10 +73,10 @@ export function decryptOwnerOnlyAttachment(
   name: string,
 ): Uint8Array {
   const bytes = encrypted.subarray(NOTICE.length);
-  const tooLargeError = checkChunkFitsMemory(bytes, name);
+  const tooLargeError = findChunkTooLargeError(bytes, name);
   if (tooLargeError !== undefined) throw tooLargeError;
   const chunk = openChunk(bytes, (epoch) => ring.dataPrivateKey(epoch), { store: ring.store, cluster }, name);
-  const [block, ...extraBlocks] = decodeBlocksPayload(chunk.index(), chunk.values());
+  const [block, ...extraBlocks] = decodeBlocksPayload(chunk.decryptIndex(), chunk.decryptValues());
   if (block === undefined || extraBlocks.length > 0)
     throw new KlosetStoreError('object.malformed', `The attachment ${name} does not hold exactly one block.`);
   return block.bytes;

@@ -95,7 +95,7 @@ function lookUpFolderId(ring: KeyRing, name: string): string | undefined {
   const lastResult = lastLookup.get(ring);
   if (lastResult?.name === name) return lastResult.folder;
   try {
-    const folder = ring.clusterIdOf(name);
+    const folder = ring.getClusterId(name);
     lastLookup.set(ring, { name, folder });
     return folder;
   } catch (error) {

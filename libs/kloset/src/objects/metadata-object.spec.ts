@@ -56,7 +56,7 @@ describe('packed bytes', () => {
 
 const bundle = createMasterBundle();
 const ring = createOwnerRing(bundle);
-const cluster = ring.clusterIdOf('prod');
+const cluster = ring.getClusterId('prod');
 const TABLE: MetadataKind = { magic: 'KLT', kind: 'table', id: '' };
 const NOTE: MetadataKind = { magic: 'KLN', kind: 'note', id: '20261124t193145123z-9f86d081' };
 const CONFIG: MetadataKind = { magic: 'KLG', kind: 'config', id: '00000001' };
@@ -86,7 +86,7 @@ describe.each([
 
   it('cannot be decrypted as another cluster, kind or id', async () => {
     const object = encrypt(what);
-    const elsewhere = ring.clusterIdOf('test');
+    const elsewhere = ring.getClusterId('test');
     expect(await captureErrorCode(() => opened(object, what, ring, elsewhere))).toBe('seal.does-not-open');
     const others = ['table', 'note', 'config'] as const;
     for (const kind of others.filter((each) => each !== what.kind))

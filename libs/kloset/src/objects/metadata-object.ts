@@ -88,9 +88,9 @@ export function compressWithSizePrefix(parts: readonly Uint8Array[]): Uint8Array
       { advice: 'Please report this as a bug. A backup of a real cluster should never reach this limit.' },
     );
   }
-  const size = Buffer.alloc(4);
-  size.writeUInt32LE(plaintext.length);
-  return Buffer.concat([size, compress(plaintext)]);
+  const sizePrefix = Buffer.alloc(4);
+  sizePrefix.writeUInt32LE(plaintext.length);
+  return Buffer.concat([sizePrefix, compress(plaintext)]);
 }
 
 /** @param description describes the input in error messages. */

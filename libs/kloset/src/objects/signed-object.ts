@@ -27,7 +27,7 @@ export function signObject(
 ): Uint8Array[] {
   const signedBytes = Buffer.concat([encodeHeader(objectKind.magic, ring.epoch), body]);
   const signature = signInContext(
-    ring.keeperKey(ring.epoch),
+    ring.maintenancePrivateKey(ring.epoch),
     buildSignatureContext(ring, cluster, objectKind, ring.epoch),
     signedBytes,
   );
@@ -52,12 +52,12 @@ export function verifySignedObject(
   name: string,
 ): { readonly epoch: number; readonly body: Uint8Array } {
   const { epoch, body } = parseSignedObject(objectKind.magic, bytes, name);
-  const end = HEADER_BYTES + body.length;
+  const signatureOffset = HEADER_BYTES + body.length;
   verifySignature(
-    ring.keeperPublicKey(epoch),
+    ring.maintenancePublicKey(epoch),
     buildSignatureContext(ring, cluster, objectKind, epoch),
-    bytes.subarray(0, end),
-    bytes.subarray(end, end + SIGNATURE_BYTES),
+    bytes.subarray(0, signatureOffset),
+    bytes.subarray(signatureOffset, signatureOffset + SIGNATURE_BYTES),
   );
   return { epoch, body };
 }
@@ -73,13 +73,13 @@ export function parseSignedObject(
 ): { readonly epoch: number; readonly body: Uint8Array } {
   const epoch = decodeHeader(magic, bytes, name);
   const content = verifyAndStripChecksumTrailer(bytes, name);
-  const end = content.length - SIGNATURE_BYTES;
-  if (end < HEADER_BYTES) {
+  const signatureOffset = content.length - SIGNATURE_BYTES;
+  if (signatureOffset < HEADER_BYTES) {
     throw new KlosetStoreError('object.malformed', `${name} is too short to contain a signature`, {
       context: { object: name },
     });
   }
-  return { epoch, body: content.subarray(HEADER_BYTES, end) };
+  return { epoch, body: content.subarray(HEADER_BYTES, signatureOffset) };
 }
 
 function buildSignatureContext(

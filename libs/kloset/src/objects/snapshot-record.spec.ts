@@ -9,7 +9,7 @@ import { decryptMap, decryptSummary, parseSnapshotRecord, encryptRecord } from '
 
 const bundle = createMasterBundle();
 const ring = createOwnerRing(bundle);
-const cluster = ring.clusterIdOf('prod');
+const cluster = ring.getClusterId('prod');
 const summary = sampleSummary();
 const digest = (text: string): string => hash('sha256', text, 'hex');
 const needs: NeededObject[] = [
@@ -89,7 +89,7 @@ describe('a snapshot record', () => {
     expect(await captureErrorCode(() => decryptMap(ring, cluster, renamed, record, 'x'))).toBe(
       'seal.does-not-open',
     );
-    const elsewhere = ring.clusterIdOf('test');
+    const elsewhere = ring.getClusterId('test');
     expect(await captureErrorCode(() => opened(object, summary.id, ring, elsewhere))).toBe(
       'seal.does-not-open',
     );

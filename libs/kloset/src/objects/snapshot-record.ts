@@ -95,13 +95,17 @@ export function parseSnapshotRecord(bytes: Uint8Array, name: string): PlainRecor
   const body = verifyAndStripChecksumTrailer(bytes, name);
   const reader = new ByteReader(body.subarray(HEADER_BYTES), name);
   const sizes = [reader.u32(), reader.u32(), reader.u32()];
-  const [encryptedSummary, encryptedMap, list] = sizes.map((size) => reader.raw(size)) as [
-    Uint8Array,
-    Uint8Array,
-    Uint8Array,
-  ];
+  const [encryptedSummary, encryptedMap, encodedNeededObjects] = sizes.map((size) =>
+    reader.readBytes(size),
+  ) as [Uint8Array, Uint8Array, Uint8Array];
   reader.requireEnd();
-  return { epoch, encryptedSummary, encryptedMap, list, needs: decodeNeededObjects(list, name) };
+  return {
+    epoch,
+    encryptedSummary,
+    encryptedMap,
+    list: encodedNeededObjects,
+    needs: decodeNeededObjects(encodedNeededObjects, name),
+  };
 }
 
 /** @throws `seal.does-not-open`, `object.malformed`, `object.other-cluster`, `store.newer-format`, `key.epoch` */
@@ -144,8 +148,8 @@ export function decryptMap(
   return decodeSnapshotMap(decompressWithSizePrefix(plaintext, name), record.needs);
 }
 
-function buildMapContextId(id: string, list: Uint8Array): string {
-  return `${id}/${hash('sha256', list, 'hex')}`;
+function buildMapContextId(id: string, encodedNeededObjects: Uint8Array): string {
+  return `${id}/${hash('sha256', encodedNeededObjects, 'hex')}`;
 }
 
 function buildRecordEncryptionContext(
@@ -169,15 +173,15 @@ export function encodeNeededObjects(neededObjects: readonly NeededObject[]): Uin
   for (const { kind, digest, size } of neededObjects) {
     writer
       .u8(kind === 'chunk' ? KIND_CHUNK : KIND_TABLE)
-      .raw(Buffer.from(digest, 'hex'))
+      .writeBytes(Buffer.from(digest, 'hex'))
       .varint(size);
   }
   return writer.finish();
 }
 
-export function decodeNeededObjects(list: Uint8Array, name: string): NeededObject[] {
-  const reader = new ByteReader(list, name);
-  const count = reader.itemCount(34);
+export function decodeNeededObjects(encodedNeededObjects: Uint8Array, name: string): NeededObject[] {
+  const reader = new ByteReader(encodedNeededObjects, name);
+  const count = reader.readItemCount(34);
   if (count > MAX_NEEDED) throw reader.malformedError(`it needs ${count} objects`);
   const neededObjects = Array.from({ length: count }, (): NeededObject => {
     const kind = reader.u8();
@@ -185,7 +189,7 @@ export function decodeNeededObjects(list: Uint8Array, name: string): NeededObjec
       throw reader.malformedError('it needs an object of an unknown kind');
     return {
       kind: kind === KIND_CHUNK ? 'chunk' : 'table',
-      digest: Buffer.from(reader.raw(32)).toString('hex'),
+      digest: Buffer.from(reader.readBytes(32)).toString('hex'),
       size: reader.varint(),
     };
   });

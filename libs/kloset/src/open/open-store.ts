@@ -151,7 +151,7 @@ export async function openStore(
   { cache, onRecovered, warn, expectedIds }: OpenStoreOptions = {},
 ): Promise<Store> {
   let file: StoreFile;
-  let copies: readonly RootFilesCopy[] | undefined;
+  let rootFileCopies: readonly RootFilesCopy[] | undefined;
   try {
     file = await readObject({ storage, onRecovered }, STORE_FILE, MAX_STORE_FILE_BYTES, (bytes) =>
       decodeStoreFile(bytes, storage.url),
@@ -159,11 +159,13 @@ export async function openStore(
   } catch (error) {
     if (!isObjectError(error) || error.code === 'store.newer-format') throw error;
     const knownIds = (await expectedIds?.()) ?? [];
-    copies = await tryFindRootCopies(storage, knownIds);
-    const [copy] = copies;
-    file = copy?.storeFile ?? (await reconstructStoreFile(storage, knownIds, error));
+    rootFileCopies = await tryFindRootCopies(storage, knownIds);
+    const [rootFilesCopy] = rootFileCopies;
+    file = rootFilesCopy?.storeFile ?? (await reconstructStoreFile(storage, knownIds, error));
     const fallbackText =
-      copy === undefined ? `The store is assumed to be ${file.store}` : `Its copy in ${copy.name} is used`;
+      rootFilesCopy === undefined
+        ? `The store is assumed to be ${file.store}`
+        : `Its copy in ${rootFilesCopy.name} is used`;
     warn?.(`${ensureTrailingPeriod(error.message)} ${fallbackText}.`);
   }
   const store: Store = {
@@ -174,13 +176,13 @@ export async function openStore(
     onRecovered,
     warn,
   };
-  if (copies === undefined) return store;
+  if (rootFileCopies === undefined) return store;
   let restorePromise: Promise<void> | undefined;
-  const restorableStore: Store = {
+  const storeOpenedFromCopy: Store = {
     ...store,
-    restoreRootFiles: () => (restorePromise ??= restoreLostRootFiles(restorableStore, copies)),
+    restoreRootFiles: () => (restorePromise ??= restoreLostRootFiles(storeOpenedFromCopy, rootFileCopies)),
   };
-  return restorableStore;
+  return storeOpenedFromCopy;
 }
 
 /**

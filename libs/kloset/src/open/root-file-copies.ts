@@ -83,10 +83,10 @@ export async function renewRootCopyAndIdleFlags(
  */
 export async function renewRootCopyIfDue(
   { store, id }: Pick<Cluster, 'store' | 'id'>,
-  { roots }: Pick<ClusterListing, 'roots'>,
+  { roots: rootCopyTimes }: Pick<ClusterListing, 'roots'>,
   now = new Date(),
 ): Promise<void> {
-  const [newestCopy] = [...roots].sort(([, a], [, b]) => +b - +a);
+  const [newestCopy] = [...rootCopyTimes].sort(([, a], [, b]) => +b - +a);
   if (newestCopy !== undefined && +now - +newestCopy[1] < RENEWED_AFTER_MS) return;
   await runBestEffort(
     store,
@@ -231,11 +231,13 @@ export async function writeBackRootFiles(
  */
 export async function findObsoleteRootCopies(
   { store, id }: Pick<Cluster, 'store' | 'id'>,
-  roots: ClusterListing['roots'],
+  rootCopyTimes: ClusterListing['roots'],
   signal?: AbortSignal,
 ): Promise<string[]> {
-  if (roots.size <= MAX_COPIES) return [];
-  const newestFirst = [...roots].sort(([, a], [, b]) => +b - +a).map(([each]) => rootCopyName(id, each));
+  if (rootCopyTimes.size <= MAX_COPIES) return [];
+  const newestFirst = [...rootCopyTimes]
+    .sort(([, a], [, b]) => +b - +a)
+    .map(([each]) => rootCopyName(id, each));
   const listedFiles = await listRootFiles(store.storage, signal);
   const keyFiles = listedFiles.filter(({ name }) => name.startsWith(KEYS_PREFIX));
   const currentKeyFileNames = withoutRemovedKeyFiles(keyFiles.map(({ name }) => stripKeysPrefix(name)));
@@ -350,8 +352,8 @@ async function readIntactRootFiles(
   knownFiles: ReadonlyMap<string, Buffer>,
   signal: AbortSignal | undefined,
 ): Promise<Map<string, Buffer>> {
-  let bytes = 0;
-  const filesWithinLimit = listedFiles.filter(({ size }) => (bytes += size) <= MAX_BYTES);
+  let totalBytes = 0;
+  const filesWithinLimit = listedFiles.filter(({ size }) => (totalBytes += size) <= MAX_BYTES);
   const contents = await mapConcurrently(filesWithinLimit, READ_CONCURRENCY, async ({ name }) => {
     const fileBytes =
       knownFiles.get(name) ??

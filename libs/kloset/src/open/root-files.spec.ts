@@ -106,7 +106,7 @@ beforeEach(async () => {
 
 afterEach(() => test.remove());
 
-const idFor = (cluster: string): string => test.ring.clusterIdOf(cluster);
+const idFor = (cluster: string): string => test.ring.getClusterId(cluster);
 
 const open = (options: OpenStoreOptions = {}): Promise<Store> =>
   openStore(test.storage, { warn, ...options });

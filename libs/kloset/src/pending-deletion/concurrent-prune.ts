@@ -6,7 +6,7 @@ import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { getDeletionTimings, readStoreClock } from '../store/store.ts';
 import {
   buildDeletionEntryForRecord,
-  listDeletionLists,
+  listDeletionListTimes,
   restartGracePeriod,
   readUnverifiedDeletionList,
 } from './deletion-lists.ts';
@@ -17,7 +17,7 @@ import { findLastFlagDeletionTime, isIdleFlagId } from './idle-flags.ts';
  * running.
  *
  * They rely on one guarantee of prune/prune-cluster.ts: a prune announces its deletions with a deletion
- * list or an idle flag, and finishes them within `settledMs`. So a caller first makes its own change, then
+ * list or an idle flag, and finishes them within `deletionWindowMs`. So a caller first makes its own change, then
  * waits until the relevant announcements are that old, and then checks what still exists.
  */
 
@@ -44,12 +44,12 @@ export async function requireSnapshotSurvivesPrune(
   const recordExists = async (): Promise<boolean> =>
     (await storage.stat(snapshotRecordName(folder.id, snapshot))) !== undefined;
   if (await recordExists()) {
-    const lists = await listDeletionLists(folder, options.signal);
+    const listTimesById = await listDeletionListTimes(folder, options.signal);
     const now = await readStoreClock(folder.store);
     const { digest } = buildDeletionEntryForRecord(snapshot);
-    const announcementTimesMs = [Math.min(+now, findLastFlagDeletionTime(lists, 'records'))];
-    for (const [id, writtenAt] of lists) {
-      if (+now - +writtenAt >= getDeletionTimings(folder.store).settledMs) continue;
+    const announcementTimesMs = [Math.min(+now, findLastFlagDeletionTime(listTimesById, 'records'))];
+    for (const [id, writtenAt] of listTimesById) {
+      if (+now - +writtenAt >= getDeletionTimings(folder.store).deletionWindowMs) continue;
       if ((await tryReadDeletionList(folder, id)).some((each) => each.digest === digest))
         announcementTimesMs.push(+writtenAt);
     }
@@ -80,19 +80,19 @@ async function waitForRunningPrunes(
   { signal, onWait }: PruneWaitOptions,
 ): Promise<boolean> {
   const lastWriteMs = writeTimes.reduce<number>((latest, time) => Math.max(latest, +time), 0);
-  const leftMs = lastWriteMs + getDeletionTimings(store).settledMs - now.getTime();
-  if (leftMs <= 0) return false;
+  const remainingWaitMs = lastWriteMs + getDeletionTimings(store).deletionWindowMs - now.getTime();
+  if (remainingWaitMs <= 0) return false;
   onWait?.(
-    `a prune is running in ${store.storage.url}: waiting ${Math.ceil(leftMs / 1000)} s for it to finish its deletions`,
+    `a prune is running in ${store.storage.url}: waiting ${Math.ceil(remainingWaitMs / 1000)} s for it to finish its deletions`,
   );
-  await sleep(leftMs, undefined, { signal });
+  await sleep(remainingWaitMs, undefined, { signal });
   return true;
 }
 
 /** The objects in a cluster's folder that a copy may reuse. */
 interface ReusableObjects {
   /**
-   * The store's time of this listing. The listed objects are safe for a record written within `backupMs` of
+   * The store's time of this listing. The listed objects are safe for a record written within `maxBackupMs` of
    * it.
    */
   readonly since: Date;
@@ -112,13 +112,13 @@ export async function listReusableObjects(
   folder: Folder,
   options: PruneWaitOptions = {},
 ): Promise<ReusableObjects> {
-  const { graceMs, backupMs, settledMs } = getDeletionTimings(folder.store);
-  const lists = await listDeletionLists(folder, options.signal);
+  const { graceMs, maxBackupMs, deletionWindowMs } = getDeletionTimings(folder.store);
+  const listTimesById = await listDeletionListTimes(folder, options.signal);
   const storeTime = await readStoreClock(folder.store);
   const expiringObjects = new Map<string, NeededObject>();
-  for (const [id, writtenAt] of lists) {
+  for (const [id, writtenAt] of listTimesById) {
     // Skip a recent deletion list, because its grace period outlasts the time that the copy has to write its record.
-    if (+storeTime - +writtenAt < graceMs - backupMs - settledMs) continue;
+    if (+storeTime - +writtenAt < graceMs - maxBackupMs - deletionWindowMs) continue;
     for (const object of await tryReadDeletionList(folder, id)) expiringObjects.set(object.digest, object);
   }
   return {
@@ -132,28 +132,32 @@ export async function listReusableObjects(
  * Call this before writing a copied record. If the record needs objects that may soon be deleted, this
  * restarts their grace period and waits for any running prune. It needs no key.
  *
- * @returns a fresh listing if `before` was too old or objects may have been deleted, and otherwise `before`
+ * @returns a fresh listing if `previousReusable` was too old or objects may have been deleted, and otherwise `previousReusable`
  * @throws StorageError; the signal's reason
  */
 export async function protectFromPrune(
   folder: Folder,
-  before: ReusableObjects,
+  previousReusable: ReusableObjects,
   neededObjects: readonly NeededObject[],
   options: PruneWaitOptions = {},
 ): Promise<ReusableObjects> {
   const { store } = folder;
   const isListingStale =
-    +(await store.storage.now()) - +before.since > getDeletionTimings(store).backupMs / 2;
-  const { since, listing, expiring } = isListingStale ? await listReusableObjects(folder, options) : before;
+    +(await store.storage.now()) - +previousReusable.since > getDeletionTimings(store).maxBackupMs / 2;
+  const {
+    since: listedAt,
+    listing,
+    expiring: expiringObjects,
+  } = isListingStale ? await listReusableObjects(folder, options) : previousReusable;
   const neededDigests = new Set(neededObjects.map(({ digest }) => digest));
-  if (!expiring.some(({ digest }) => neededDigests.has(digest)))
-    return isListingStale ? { since, listing, expiring } : before;
-  const lists = await listDeletionLists(folder, options.signal);
+  if (!expiringObjects.some(({ digest }) => neededDigests.has(digest)))
+    return isListingStale ? { since: listedAt, listing, expiring: expiringObjects } : previousReusable;
+  const listTimesById = await listDeletionListTimes(folder, options.signal);
   // Protect all expiring objects, even those that this record does not need, so that the next copied snapshot does not
   // have to wait again.
-  await restartGracePeriod(folder, expiring, since);
-  await waitForRunningPrunes(folder, [...lists.values()], await readStoreClock(store), options);
-  return { since, listing: await listClusterObjects(folder, options.signal), expiring: [] };
+  await restartGracePeriod(folder, expiringObjects, listedAt);
+  await waitForRunningPrunes(folder, [...listTimesById.values()], await readStoreClock(store), options);
+  return { since: listedAt, listing: await listClusterObjects(folder, options.signal), expiring: [] };
 }
 
 export interface ListAfterCommitOptions extends PruneWaitOptions {
@@ -168,30 +172,31 @@ export interface ListAfterCommitOptions extends PruneWaitOptions {
  *
  * @param startTimesBySnapshot for each new snapshot, when it started to rely on existing objects, by the store's clock, if that is known
  */
-export async function listObjectsAfterCommit(
+export async function waitForPrunesAndListObjects(
   folder: Folder,
   startTimesBySnapshot: ReadonlyMap<string, Date | undefined>,
   options: ListAfterCommitOptions = {},
 ): Promise<ClusterListing> {
   const listing = await listClusterObjects(folder, options.signal);
-  const { backupMs, settledMs } = getDeletionTimings(folder.store);
+  const { maxBackupMs, deletionWindowMs } = getDeletionTimings(folder.store);
   const getArrivalMs = (id: string): number => +(listing.arrivals.get(id) ?? NaN);
-  const getDurationMs = (id: string): number => getArrivalMs(id) - +(startTimesBySnapshot.get(id) ?? NaN);
+  const getStartToCommitMs = (id: string): number =>
+    getArrivalMs(id) - +(startTimesBySnapshot.get(id) ?? NaN);
   const isBackupSafeFromPrune = (id: string): boolean => {
-    if (options.backup === undefined || !(getDurationMs(id) <= backupMs / 2)) return false;
+    if (options.backup === undefined || !(getStartToCommitMs(id) <= maxBackupMs / 2)) return false;
     // A prune that did not see the new record still saw the parent snapshot, and so keeps the reused objects. The
     // objects that the backup uploaded are too recent to be deleted.
     const { parent } = options.backup;
-    return parent === undefined || getArrivalMs(parent) + settledMs <= getArrivalMs(id);
+    return parent === undefined || getArrivalMs(parent) + deletionWindowMs <= getArrivalMs(id);
   };
   const flagDeletedAtMs = findLastFlagDeletionTime(listing.deletionLists, 'data');
   const announcementTimesMs = [...startTimesBySnapshot.keys()]
-    .filter((id) => flagDeletedAtMs + settledMs > getArrivalMs(id) && !isBackupSafeFromPrune(id))
+    .filter((id) => flagDeletedAtMs + deletionWindowMs > getArrivalMs(id) && !isBackupSafeFromPrune(id))
     .map((id) => Math.min(flagDeletedAtMs, getArrivalMs(id)));
-  const hasLateCommit = [...startTimesBySnapshot.keys()].some((id) => getDurationMs(id) > backupMs);
+  const hasLateCommit = [...startTimesBySnapshot.keys()].some((id) => getStartToCommitMs(id) > maxBackupMs);
   if (!hasLateCommit && announcementTimesMs.length === 0) return listing;
   const deletionListTimes = hasLateCommit
-    ? [...(await listDeletionLists(folder, options.signal)).values()]
+    ? [...(await listDeletionListTimes(folder, options.signal)).values()]
     : [];
   await waitForRunningPrunes(
     folder,

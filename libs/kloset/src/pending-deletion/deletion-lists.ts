@@ -79,16 +79,16 @@ async function putDeletionListsInBatches(
 }
 
 /** Returns the id of each deletion list and when it was written, by the store's clock. */
-export async function listDeletionLists(
+export async function listDeletionListTimes(
   { store, id: folder }: Folder,
   signal?: AbortSignal,
 ): Promise<ReadonlyMap<string, Date>> {
-  const lists = new Map<string, Date>();
+  const listTimesById = new Map<string, Date>();
   for await (const { name, modified } of store.storage.list(`${clusterPrefix(folder)}doomed/`, { signal })) {
     const { kind, id } = parseObjectName(name);
-    if (kind === 'doomed') lists.set(id, modified);
+    if (kind === 'doomed') listTimesById.set(id, modified);
   }
-  return lists;
+  return listTimesById;
 }
 
 interface DeletionList {
@@ -136,7 +136,7 @@ export class DeletionLists {
    *
    * @param modified when the object was written. Lists from before that time refer to an earlier upload
    */
-  pendingSince(digest: string, modified: Date): Date | undefined {
+  getGracePeriodStart(digest: string, modified: Date): Date | undefined {
     const { last: lastListedAt, signed: signedAt } = this.#listTimesByObject.get(digest) ?? {};
     return signedAt === undefined || signedAt <= modified ? undefined : lastListedAt;
   }

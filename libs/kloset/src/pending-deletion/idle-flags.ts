@@ -39,10 +39,12 @@ export function isIdleFlagId(id: string): boolean {
  * Returns the latest time at which a prune may have deleted the flag, in milliseconds by the store's clock. That is
  * `Infinity` while the flag is missing, and `-Infinity` if no prune has ever deleted it.
  */
-export function findLastFlagDeletionTime(lists: ListTimes, flag: IdleFlag): number {
-  const baseline = lists.get(FLAG_BASELINE);
-  const writtenAt = +(lists.get(IDLE_FLAGS[flag]) ?? Infinity);
-  return baseline !== undefined && writtenAt > +baseline + FLAG_TOLERANCE_MS ? writtenAt : -Infinity;
+export function findLastFlagDeletionTime(listTimesById: ListTimes, flag: IdleFlag): number {
+  const baselineWrittenAt = listTimesById.get(FLAG_BASELINE);
+  const flagWrittenAtMs = +(listTimesById.get(IDLE_FLAGS[flag]) ?? Infinity);
+  return baselineWrittenAt !== undefined && flagWrittenAtMs > +baselineWrittenAt + FLAG_TOLERANCE_MS
+    ? flagWrittenAtMs
+    : -Infinity;
 }
 
 /**
@@ -53,11 +55,11 @@ export function findLastFlagDeletionTime(lists: ListTimes, flag: IdleFlag): numb
  */
 export async function writeMissingIdleFlags(
   { store, id: folder }: Pick<Cluster, 'store' | 'id'>,
-  lists: ListTimes,
+  listTimesById: ListTimes,
   signal?: AbortSignal,
 ): Promise<void> {
   const writeIfMissing = async (id: string): Promise<void> => {
-    if (lists.has(id)) return;
+    if (listTimesById.has(id)) return;
     const emptyList = buildUnsignedObject('KLD', encodeNeededObjects([]));
     await store.storage.put(deletionListName(folder, id), emptyList, { signal });
   };

@@ -7,7 +7,7 @@ import { type NeededObject } from '../format/snapshot-map.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { type Cluster, clusterByName, listClusterObjects } from '../cluster/cluster-folder.ts';
-import { putMarker } from '../markers/markers.ts';
+import { putMarkerUnlessValidExists } from '../markers/markers.ts';
 import { type DeletionTimings } from '../store/store.ts';
 import { pinSnapshot, unforget } from '../retention/pin-or-forget-one.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
@@ -16,7 +16,12 @@ import { prune } from './prune.ts';
 import { type PrunedCluster } from './prune-run.ts';
 
 const HOUR = 3_600_000;
-const PACE: DeletionTimings = { graceMs: 48 * HOUR, backupMs: 24 * HOUR, freshMs: 10_000, settledMs: 30_000 };
+const PACE: DeletionTimings = {
+  graceMs: 48 * HOUR,
+  maxBackupMs: 24 * HOUR,
+  maxListingAgeMs: 10_000,
+  deletionWindowMs: 30_000,
+};
 let test: TestStore;
 let cluster: Cluster;
 let clock: TestClock;
@@ -61,7 +66,7 @@ async function backUp(kept?: SnapshotParts): Promise<SnapshotParts> {
   return putSnapshot(test, { cluster: 'prod', chunks, time: clock.now, kept });
 }
 const forget = ({ summary }: SnapshotParts): Promise<unknown> =>
-  putMarker(cluster, 'forgotten', summary.id, {}, clock.now);
+  putMarkerUnlessValidExists(cluster, 'forgotten', summary.id, {}, clock.now);
 async function run(): Promise<PrunedCluster> {
   const keeper = createCredentialRing(issueMaintenanceCredential(test.bundle));
   return (await prune(cluster.store, keeper, { now: () => clock.now })).clusters[0]!;
@@ -175,7 +180,7 @@ describe('operations that overlap with a prune', () => {
     let keepOutcome: Promise<string> | undefined;
     const beginToKeep = (snapshot: SnapshotParts) => async (): Promise<void> => {
       // Advance the clock so that the caller has to wait for only 20 ms.
-      clock.now = new Date(clock.now.getTime() + PACE.settledMs - 20);
+      clock.now = new Date(clock.now.getTime() + PACE.deletionWindowMs - 20);
       keepOutcome = captureErrorCode(() => keep(snapshot));
       await new Promise((resolve) => setTimeout(resolve, 10));
     };
@@ -212,7 +217,7 @@ describe('operations that overlap with a prune', () => {
     advanceHours(47);
     const waits: string[] = [];
     const copy = async (): Promise<void> => {
-      clock.now = new Date(clock.now.getTime() + PACE.settledMs - 20);
+      clock.now = new Date(clock.now.getTime() + PACE.deletionWindowMs - 20);
       const before = await listReusableObjects(cluster);
       const onWait = (sentence: string): void => void waits.push(sentence);
       const spared = await protectFromPrune(cluster, before, old.needs, { onWait });

@@ -1,26 +1,26 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { markerName, snapshotRecordName } from '../format/object-names.ts';
-import { isPinned, readValidMarkers } from '../markers/markers.ts';
+import { isPinUnexpired, readValidMarkers } from '../markers/markers.ts';
 import { type History, findAlwaysKeptSnapshots } from '../retention/snapshot-history.ts';
 import { findAnomaly } from '../retention/anomalies.ts';
 import { buildDeletionEntryForRecord } from '../pending-deletion/deletion-lists.ts';
 import { announceByDeletingIdleFlag, filterDeletableWithoutNewList } from './full-store.ts';
 import { type PruneListing } from './list-for-prune.ts';
-import { deletionNeedsWritableStoreError, notDeletedError, tooSlowError } from './prune-errors.ts';
+import { deletionNeedsWritableStoreError, notDeletedError, pruneTooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 
 export async function deleteForgottenRecords(
   run: PruneRun,
-  folder: PruneListing,
+  listing: PruneListing,
   history: History,
 ): Promise<void> {
   const { forgotten, forgottenIds, present: presentSnapshots, pinned } = history;
   // A forgotten record is deleted even if it cannot be decrypted.
-  const candidates = folder.snapshots.filter((id) => forgottenIds.has(id));
+  const candidates = listing.snapshots.filter((id) => forgottenIds.has(id));
   if (candidates.length === 0) return;
   const anomaly = findAnomaly(presentSnapshots, {
-    accepted: history.last?.arrived,
-    every: history.last?.every,
+    accepted: history.lastAccepted?.arrived,
+    every: history.lastAccepted?.every,
   });
   if (anomaly !== undefined) {
     const advice = 'Review the snapshots. If they are as expected, run `forget` with --accept.';
@@ -28,8 +28,8 @@ export async function deleteForgottenRecords(
     return;
   }
   const allSnapshots = [...presentSnapshots, ...forgotten].sort((a, b) => +a.time - +b.time);
-  const keepReasons = await findAlwaysKeptSnapshots(run.cluster, allSnapshots, folder.snapshots);
-  const hasVerifiedSnapshot = presentSnapshots.some(({ worth }) => worth === 2);
+  const keepReasons = await findAlwaysKeptSnapshots(run.cluster, allSnapshots, listing.snapshots);
+  const hasVerifiedSnapshot = presentSnapshots.some(({ retentionRank }) => retentionRank === 2);
   const removableIds = candidates.filter((id) => {
     const reasons = [
       ...(keepReasons.get(id) ?? []).filter((reason) => reason !== 'newest-proven' || !hasVerifiedSnapshot),
@@ -41,22 +41,26 @@ export async function deleteForgottenRecords(
   let remainingIds = removableIds;
   while (remainingIds.length > 0) {
     const remainingIdSet = new Set(remainingIds);
-    const isNeeded = run.needs.usedBy([...run.records].filter((id) => !remainingIdSet.has(id)));
-    const isNeededByForgotten = run.needs.usedBy(remainingIds);
+    const isNeededByOtherRecords = run.needs.createIsNeededPredicate(
+      [...run.records].filter((id) => !remainingIdSet.has(id)),
+    );
+    const isNeededByForgotten = run.needs.createIsNeededPredicate(remainingIds);
     const deletionListEntries = [
       ...remainingIds.map(buildDeletionEntryForRecord),
       ...run.needs.all.filter(
         ({ kind, digest }) =>
-          folder[kind].has(digest) && isNeededByForgotten(kind, digest) && !isNeeded(kind, digest),
+          listing[kind].has(digest) &&
+          isNeededByForgotten(kind, digest) &&
+          !isNeededByOtherRecords(kind, digest),
       ),
     ];
     let flagDeletedAt: Date | undefined;
-    if (!(await run.tryWriting(() => run.announceDeletions(deletionListEntries)))) {
+    if (!(await run.runUntilStoreFull(() => run.announceDeletions(deletionListEntries)))) {
       flagDeletedAt = await announceByDeletingIdleFlag(run, 'records');
       if (flagDeletedAt === undefined) break;
       const idsDeletableWithoutList = await filterDeletableWithoutNewList(
         run,
-        folder,
+        listing,
         remainingIds,
         flagDeletedAt,
       );
@@ -72,7 +76,7 @@ export async function deleteForgottenRecords(
       await forEachConcurrently(
         remainingIds.slice(0, DELETE_CONCURRENCY),
         { atOnce: DELETE_CONCURRENCY },
-        (id) => deleteRecord(run, id, folder),
+        (id) => deleteRecord(run, id, listing),
       );
       remainingIds = remainingIds.slice(DELETE_CONCURRENCY);
       // Version 0.2.0 does not wait for a prune that announced itself by deleting an idle flag. Read the markers again
@@ -80,18 +84,19 @@ export async function deleteForgottenRecords(
       if (flagDeletedAt !== undefined && remainingIds.length > 0)
         remainingIds = await filterStillForgotten(run, remainingIds);
     }
-    if (remainingIds.length > 0 && remainingIds.length === previousCount) throw tooSlowError(run.cluster);
+    if (remainingIds.length > 0 && remainingIds.length === previousCount)
+      throw pruneTooSlowError(run.cluster);
   }
-  run.removed.sort();
+  run.deletedSnapshotIds.sort();
 }
 
-async function deleteRecord(run: PruneRun, id: string, folder: PruneListing): Promise<void> {
-  if (!(await run.removals.delete(snapshotRecordName(run.cluster.id, id), folder.record.get(id)))) return;
-  run.removals.countFreed(folder.record.get(id)!.size);
-  run.removed.push(id);
+async function deleteRecord(run: PruneRun, id: string, listing: PruneListing): Promise<void> {
+  if (!(await run.deleter.tryDelete(snapshotRecordName(run.cluster.id, id), listing.record.get(id)))) return;
+  run.deleter.addToFreedTotals(listing.record.get(id)!.size);
+  run.deletedSnapshotIds.push(id);
   run.records.delete(id);
   // Delete the marker right away. If the snapshot is copied back later, it must not still be forgotten.
-  await run.removals.delete(markerName(run.cluster.id, 'forgotten', id), undefined);
+  await run.deleter.tryDelete(markerName(run.cluster.id, 'forgotten', id), undefined);
 }
 
 /**
@@ -100,18 +105,19 @@ async function deleteRecord(run: PruneRun, id: string, folder: PruneListing): Pr
 async function filterStillForgotten(run: PruneRun, ids: readonly string[]): Promise<string[]> {
   if (run.options.dryRun) return [...ids];
   const { signal } = run.options;
-  const listMarkerIds = async (kind: 'forgotten' | 'pinned'): Promise<Set<string>> => {
-    const existingIds = new Set<string>();
+  const findIdsWithMarker = async (kind: 'forgotten' | 'pinned'): Promise<Set<string>> => {
+    const existingMarkerNames = new Set<string>();
     const prefix = markerName(run.cluster.id, kind, '');
-    for await (const { name } of run.cluster.store.storage.list(prefix, { signal })) existingIds.add(name);
-    return new Set(ids.filter((id) => existingIds.has(markerName(run.cluster.id, kind, id))));
+    for await (const { name } of run.cluster.store.storage.list(prefix, { signal }))
+      existingMarkerNames.add(name);
+    return new Set(ids.filter((id) => existingMarkerNames.has(markerName(run.cluster.id, kind, id))));
   };
-  const forgottenIds = await listMarkerIds('forgotten');
-  const pins = await readValidMarkers(run.cluster, 'pinned', [...(await listMarkerIds('pinned'))]);
+  const forgottenIds = await findIdsWithMarker('forgotten');
+  const pins = await readValidMarkers(run.cluster, 'pinned', [...(await findIdsWithMarker('pinned'))]);
   return ids.filter((id) => {
     const pin = pins.get(id);
-    const isKept = pin !== undefined && isPinned(pin);
-    if (isKept) run.kept.push({ snapshot: id, reasons: ['pinned'] });
-    return forgottenIds.has(id) && !isKept;
+    const hasActivePin = pin !== undefined && isPinUnexpired(pin);
+    if (hasActivePin) run.kept.push({ snapshot: id, reasons: ['pinned'] });
+    return forgottenIds.has(id) && !hasActivePin;
   });
 }

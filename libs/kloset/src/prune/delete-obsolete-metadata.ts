@@ -15,11 +15,11 @@ import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
  */
 export async function deleteObsoleteMetadata(
   run: PruneRun,
-  folder: PruneListing,
+  listing: PruneListing,
   pruneStartedAt: Date,
 ): Promise<void> {
-  const existingIds = new Set(folder.snapshots.filter((id) => !run.removed.includes(id)));
-  const { markers } = folder;
+  const existingIds = new Set(listing.snapshots.filter((id) => !run.deletedSnapshotIds.includes(id)));
+  const { markers } = listing;
   const orphanedMarkers = (['forgotten', 'pinned', 'incomplete'] as const).flatMap((kind) =>
     markers[kind].filter((id) => !existingIds.has(id)).map((id) => markerName(run.cluster.id, kind, id)),
   );
@@ -33,46 +33,51 @@ export async function deleteObsoleteMetadata(
         restoredDigests.has(digest) || (!run.isNeeded('table', digest) && !run.isNeeded('chunk', digest)),
     )
     .map((digest) => markerName(run.cluster.id, 'replaced', digest));
-  const obsoleteRootCopies = await findObsoleteRootCopies(run.cluster, folder.roots, run.options.signal);
-  const obsoleteLists = findObsoleteDeletionLists(run, folder, pruneStartedAt);
+  const obsoleteRootCopies = await findObsoleteRootCopies(run.cluster, listing.roots, run.options.signal);
+  const obsoleteLists = findObsoleteDeletionLists(run, listing, pruneStartedAt);
   const canDeleteLists =
     obsoleteLists.length > 0 &&
-    (await run.isYoungerThan(pruneStartedAt, getDeletionTimings(run.cluster.store).backupMs));
-  const lists = canDeleteLists ? obsoleteLists.map((id) => deletionListName(run.cluster.id, id)) : [];
+    (await run.isWithinMaxAgeOrDryRun(pruneStartedAt, getDeletionTimings(run.cluster.store).maxBackupMs));
+  const deletableListNames = canDeleteLists
+    ? obsoleteLists.map((id) => deletionListName(run.cluster.id, id))
+    : [];
   await forEachConcurrently(
-    [...orphanedMarkers, ...obsoleteReplacementMarkers, ...obsoleteRootCopies, ...lists],
+    [...orphanedMarkers, ...obsoleteReplacementMarkers, ...obsoleteRootCopies, ...deletableListNames],
     { atOnce: DELETE_CONCURRENCY },
     async (name) => {
-      await run.removals.delete(name, undefined);
+      await run.deleter.tryDelete(name, undefined);
     },
   );
-  if (!run.options.dryRun && folder.notes.length > 0) await removeDeletedFromDamageNotes(run, folder);
+  if (!run.options.dryRun && listing.notes.length > 0) await removeDeletedFromDamageNotes(run, listing);
 }
 
 /** Damage notes also name the chunks inside segments, so all notes stay if the change log cannot be read. */
-async function removeDeletedFromDamageNotes(run: PruneRun, folder: PruneListing): Promise<void> {
+async function removeDeletedFromDamageNotes(run: PruneRun, listing: PruneListing): Promise<void> {
   const { signal } = run.options;
   const segments = await ignoreObjectError(readSegmentOutlines(run.cluster, new Date(1), signal), signal);
   if (segments === undefined) return;
   const segmentDigests = new Set(segments.map(({ digest }) => digest));
   const isPresentOrNeeded = (digest: string): boolean =>
     segmentDigests.has(digest) ||
-    (['chunk', 'table'] as const).some((kind) => folder[kind].has(digest) || run.isNeeded(kind, digest));
-  await removeRepairedFromDamageNotes(run.cluster, folder.notes, isPresentOrNeeded, run.options.now());
+    (['chunk', 'table'] as const).some((kind) => listing[kind].has(digest) || run.isNeeded(kind, digest));
+  await removeRepairedFromDamageNotes(run.cluster, listing.notes, isPresentOrNeeded, run.options.now());
 }
 
 /**
  * Finds deletion lists whose objects are all gone or needed again. None is returned while another prune may
  * be running, because a copy must be able to see what that prune deletes.
  */
-function findObsoleteDeletionLists(run: PruneRun, folder: PruneListing, pruneStartedAt: Date): string[] {
-  const { graceMs, settledMs } = getDeletionTimings(run.cluster.store);
-  const isPruneRunning = [...folder.deletionLists.values()].some(
-    ({ modified }) => +pruneStartedAt - +modified < settledMs,
+function findObsoleteDeletionLists(run: PruneRun, listing: PruneListing, pruneStartedAt: Date): string[] {
+  const { graceMs, deletionWindowMs } = getDeletionTimings(run.cluster.store);
+  const isPruneRunning = [...listing.deletionLists.values()].some(
+    ({ modified }) => +pruneStartedAt - +modified < deletionWindowMs,
   );
   if (isPruneRunning) return [];
-  return run.lists.findObsolete(new Date(+pruneStartedAt - graceMs), ({ kind, digest }, written) => {
-    const info = folder[kind].get(digest);
-    return info !== undefined && info.modified < written && !run.isNeeded(kind, digest);
-  });
+  return run.deletionLists.findObsolete(
+    new Date(+pruneStartedAt - graceMs),
+    ({ kind, digest }, listWrittenAt) => {
+      const info = listing[kind].get(digest);
+      return info !== undefined && info.modified < listWrittenAt && !run.isNeeded(kind, digest);
+    },
+  );
 }

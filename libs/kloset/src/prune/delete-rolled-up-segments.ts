@@ -17,9 +17,9 @@ import { SETTLED_MS } from './join-segments.ts';
 
 interface RemainingSegments {
   /** The recent segments without an intact roll-up. They are merged like ordinary segments. */
-  readonly uncovered: readonly ListedSegment[];
+  readonly segmentsWithoutRollUp: readonly ListedSegment[];
   /** The time of the first series whose deletion was refused, or Infinity. */
-  readonly refusedFromMs: number;
+  readonly firstRefusedSeriesMs: number;
 }
 
 /**
@@ -32,44 +32,47 @@ interface RemainingSegments {
 export async function deleteRolledUpSegments(
   cluster: Cluster,
   {
-    recent,
-    ordinary,
+    recent: recentSegments,
+    ordinary: nonRecentObjects,
   }: { readonly recent: readonly ListedSegment[]; readonly ordinary: readonly ListedSegment[] },
   now: Date,
   remove: (segments: readonly ListedSegment[]) => Promise<boolean>,
   signal: AbortSignal | undefined,
 ): Promise<RemainingSegments> {
-  const uncoveredSegments: ListedSegment[] = [];
-  let refusedFromMs = Infinity;
-  const segmentsBySeries = [...Map.groupBy(recent, ({ id }) => parseBatchFromRecentId(id).series)].sort(
-    ([a], [b]) => (a < b ? -1 : 1),
-  );
+  const segmentsWithoutRollUp: ListedSegment[] = [];
+  let firstRefusedSeriesMs = Infinity;
+  const segmentsBySeries = [
+    ...Map.groupBy(recentSegments, ({ id }) => parseBatchFromRecentId(id).series),
+  ].sort(([a], [b]) => (a < b ? -1 : 1));
   for (const [series, seriesSegments] of segmentsBySeries) {
     // Search an extra hour for merged objects, because a merged object has the time of its last segment, which may be
     // an hour later than the roll-up.
-    const nearbySegments = ordinary.filter(({ id }) => {
-      const ageMs = +parseIdTime(id) - +parseIdTime(series);
-      return ageMs >= 0 && ageMs < (isMergedObjectId(id) ? 2 : 1) * SERIES_MS;
+    const nearbySegments = nonRecentObjects.filter(({ id }) => {
+      const msAfterSeriesStart = +parseIdTime(id) - +parseIdTime(series);
+      return msAfterSeriesStart >= 0 && msAfterSeriesStart < (isMergedObjectId(id) ? 2 : 1) * SERIES_MS;
     });
-    const candidates: { readonly id: string; readonly object: ListedSegment }[] = [];
+    const rollUpCandidates: { readonly id: string; readonly object: ListedSegment }[] = [];
     for (const object of nearbySegments)
       for (const { id } of await listSegmentsInObject(cluster, object, signal))
-        candidates.push({ id, object });
-    const findRollUp = createRollUpLookup(candidates.sort((a, b) => +a.object.modified - +b.object.modified));
-    const intactIds = new Map<ListedSegment, ReadonlySet<string>>();
+        rollUpCandidates.push({ id, object });
+    const findRollUp = createRollUpLookup(
+      rollUpCandidates.sort((a, b) => +a.object.modified - +b.object.modified),
+    );
+    const intactIdsByObject = new Map<ListedSegment, ReadonlySet<string>>();
     for (const batch of Map.groupBy(seriesSegments, ({ id }) =>
       batchPrefix(parseBatchFromRecentId(id)),
     ).values()) {
       const { id, object } = findRollUp(parseBatchFromRecentId(batch[0]!.id))?.rollUp ?? {};
-      if (object !== undefined && (refusedFromMs < Infinity || +now - +object.modified < SETTLED_MS))
+      if (object !== undefined && (firstRefusedSeriesMs < Infinity || +now - +object.modified < SETTLED_MS))
         continue;
-      if (object !== undefined && !intactIds.has(object))
-        intactIds.set(object, await readIntactSegmentIds(cluster, object, signal));
-      if (object === undefined || !intactIds.get(object)!.has(id!)) uncoveredSegments.push(...batch);
-      else if (!(await remove(batch))) refusedFromMs = +parseIdTime(series);
+      if (object !== undefined && !intactIdsByObject.has(object))
+        intactIdsByObject.set(object, await readIntactSegmentIds(cluster, object, signal));
+      if (object === undefined || !intactIdsByObject.get(object)!.has(id!))
+        segmentsWithoutRollUp.push(...batch);
+      else if (!(await remove(batch))) firstRefusedSeriesMs = +parseIdTime(series);
     }
   }
-  return { uncovered: uncoveredSegments, refusedFromMs };
+  return { segmentsWithoutRollUp, firstRefusedSeriesMs };
 }
 
 /** Reads and verifies a whole object, and returns the ids of the segments in it that readers accept. */
@@ -78,13 +81,13 @@ async function readIntactSegmentIds(
   object: ListedSegment,
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
-  const openAndListIds = (bytes: Buffer): string[] => {
+  const verifyAndListIds = (bytes: Buffer): string[] => {
     decodeAndVerifySegments(cluster, object.id, bytes);
     return decodeUnrevokedHeaders(cluster, object, bytes).map(({ id }) => id);
   };
   const { store } = withoutCacheOrOlderVersions(cluster);
   const name = changeLogObjectName(cluster.id, object.id);
   return new Set(
-    await ignoreObjectError(readObject(store, name, SEGMENT_BYTES, openAndListIds, signal), signal),
+    await ignoreObjectError(readObject(store, name, SEGMENT_BYTES, verifyAndListIds, signal), signal),
   );
 }

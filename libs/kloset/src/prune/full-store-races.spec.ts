@@ -8,7 +8,7 @@ import {
   listClusterObjects,
 } from '../cluster/cluster-folder.ts';
 import { deletionListName, snapshotRecordName } from '../format/object-names.ts';
-import { listObjectsAfterCommit } from '../pending-deletion/concurrent-prune.ts';
+import { waitForPrunesAndListObjects } from '../pending-deletion/concurrent-prune.ts';
 import { FLAG_BASELINE, IDLE_FLAGS, writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
 import { forgetSnapshot, pinSnapshot, unforget } from '../retention/pin-or-forget-one.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
@@ -16,7 +16,7 @@ import { prune } from './prune.ts';
 
 const HOUR_MS = 3_600_000;
 /** The store's clock stands still during a race, so a wait can be short. */
-const pace = { graceMs: 48 * HOUR_MS, backupMs: 24 * HOUR_MS, freshMs: 5, settledMs: 20 };
+const pace = { graceMs: 48 * HOUR_MS, maxBackupMs: 24 * HOUR_MS, maxListingAgeMs: 5, deletionWindowMs: 20 };
 
 let test: TestStore;
 let cluster: Cluster;
@@ -65,7 +65,7 @@ const commit =
   async (folder, onWait) => {
     const snapshot = await backUp(3, old);
     const backup = isBackup ? { parent: old.summary.id } : undefined;
-    const listing = await listObjectsAfterCommit(folder, new Map([[snapshot.summary.id, clock.now]]), {
+    const listing = await waitForPrunesAndListObjects(folder, new Map([[snapshot.summary.id, clock.now]]), {
       onWait,
       backup,
     });
@@ -187,7 +187,7 @@ describe('after a prune has deleted the idle flag for data, a commit', () => {
     const since = new Date(+clock.now - durationMs);
     const { summary } = await backUp(9, parent);
     const waited: string[] = [];
-    await listObjectsAfterCommit(cluster, new Map([[summary.id, since]]), {
+    await waitForPrunesAndListObjects(cluster, new Map([[summary.id, since]]), {
       backup: isBackup ? { parent: parent?.summary.id } : undefined,
       onWait: (sentence) => waited.push(sentence),
     });
@@ -215,7 +215,7 @@ describe('after a prune has deleted the idle flag for data, a commit', () => {
     expect(await waits(newest, false)).toBe(true);
     await writeMissingIdleFlags(cluster, new Map());
     expect(await waits(newest, false)).toBe(true);
-    advance(pace.settledMs);
+    advance(pace.deletionWindowMs);
     expect(await waits(newest, false)).toBe(false);
   });
 });

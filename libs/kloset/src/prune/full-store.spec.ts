@@ -191,7 +191,7 @@ describe('prune in a store that rejects every write', () => {
       const last = forgotten.at(-1)!;
       await forgetAndPrune(forgotten, async (name) => {
         if (!name.endsWith(`/snapshots/${forgotten[0]!.summary.id}`)) return;
-        const pace = { ...getDeletionTimings(test.store), settledMs: 0 };
+        const pace = { ...getDeletionTimings(test.store), deletionWindowMs: 0 };
         await pinSnapshot({ ...cluster, store: { ...test.store, pace } }, last.summary.id);
       });
       expect(await listSnapshots()).toEqual([last.summary.id, expect.any(String)]);

@@ -5,7 +5,7 @@ import { isObjectError } from '../errors.ts';
 import { deletionListName, isBackdatedId, SPACE_PROBE } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { isStoreFull } from '../markers/deferred-markers.ts';
-import { listDeletionLists } from '../pending-deletion/deletion-lists.ts';
+import { listDeletionListTimes } from '../pending-deletion/deletion-lists.ts';
 import {
   FLAG_BASELINE,
   FLAG_TOLERANCE_MS,
@@ -16,7 +16,7 @@ import {
 import { getDeletionTimings, readStoreClock, type Store } from '../store/store.ts';
 import { deleteObject, isDueForDeletion, listUnneededObjects } from './delete-unneeded-objects.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
-import { cannotAnnounceDeletionsError, tooSlowError } from './prune-errors.ts';
+import { cannotAnnounceDeletionsError, pruneTooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 import { refreshRecordsAndLists } from './read-records.ts';
 
@@ -27,7 +27,7 @@ import { refreshRecordsAndLists } from './read-records.ts';
  * - A prune announces its deletions by deleting an idle flag, and then reads the records and markers again. Other
  *   operations write first and then read the flag. So either the prune sees the change, or the operation waits for the
  *   prune and then checks what exists. Neither relies on a later step of the other, so both may be killed at any time.
- * - An object is deleted early only if no backup that began within `backupMs` is likely to use it, so that running backups
+ * - An object is deleted early only if no backup that began within `maxBackupMs` is likely to use it, so that running backups
  *   succeed.
  */
 
@@ -67,10 +67,13 @@ export async function announceByDeletingIdleFlag(run: PruneRun, flag: IdleFlag):
   const { cluster, options } = run;
   const { signal } = options;
   try {
-    const lists = await listDeletionLists(cluster, signal);
-    const baseline = lists.get(FLAG_BASELINE);
-    if (baseline === undefined) await writeMissingIdleFlags(cluster, lists, signal);
-    if (baseline === undefined || +(await readStoreClock(cluster.store)) - +baseline <= MIN_BASELINE_AGE_MS)
+    const listTimesById = await listDeletionListTimes(cluster, signal);
+    const baselineWrittenAt = listTimesById.get(FLAG_BASELINE);
+    if (baselineWrittenAt === undefined) await writeMissingIdleFlags(cluster, listTimesById, signal);
+    if (
+      baselineWrittenAt === undefined ||
+      +(await readStoreClock(cluster.store)) - +baselineWrittenAt <= MIN_BASELINE_AGE_MS
+    )
       await sleep(MIN_BASELINE_AGE_MS, undefined, { signal });
     const announcedAt = await readStoreClock(cluster.store);
     await cluster.store.storage.delete(deletionListName(cluster.id, IDLE_FLAGS[flag]), { signal });
@@ -88,41 +91,44 @@ export async function announceByDeletingIdleFlag(run: PruneRun, flag: IdleFlag):
  */
 export async function filterDeletableWithoutNewList(
   run: PruneRun,
-  folder: PruneListing,
+  listing: PruneListing,
   ids: readonly string[],
   now: Date,
 ): Promise<string[]> {
-  const { graceMs, backupMs, settledMs } = getDeletionTimings(run.cluster.store);
-  await run.lists.refresh(await listDeletionLists(run.cluster, run.options.signal));
+  const { graceMs, maxBackupMs, deletionWindowMs } = getDeletionTimings(run.cluster.store);
+  await run.deletionLists.refresh(await listDeletionListTimes(run.cluster, run.options.signal));
   const expiringObjects = run.needs.all.filter(({ kind, digest }) => {
-    const pendingSince = run.lists.pendingSince(digest, folder[kind].get(digest)?.modified ?? now);
-    return pendingSince !== undefined && +now - +pendingSince >= graceMs - backupMs - 2 * settledMs;
+    const pendingSince = run.deletionLists.getGracePeriodStart(
+      digest,
+      listing[kind].get(digest)?.modified ?? now,
+    );
+    return pendingSince !== undefined && +now - +pendingSince >= graceMs - maxBackupMs - 2 * deletionWindowMs;
   });
   if (expiringObjects.length === 0) return [...ids];
   return ids.filter((id) => {
-    const isUsed = run.needs.usedBy([id]);
-    return !expiringObjects.some(({ kind, digest }) => isUsed(kind, digest));
+    const isUsedByRecord = run.needs.createIsNeededPredicate([id]);
+    return !expiringObjects.some(({ kind, digest }) => isUsedByRecord(kind, digest));
   });
 }
 
 /**
- * Lists the unneeded objects of `folder` that can be deleted in a full store.
+ * Lists the unneeded objects of `listing` that can be deleted in a full store.
  *
  * @param initialListing the listing from before this run deleted any record
  */
 export function listFreeableObjects(
   run: PruneRun,
-  folder: PruneListing,
+  listing: PruneListing,
   initialListing: PruneListing,
   now: Date,
 ): NeededObject[] {
   const { parents, writtenBefore } = findPossibleParentSnapshots(run, initialListing, now);
-  const isNeededByParent = run.needs.usedBy(parents);
-  return listUnneededObjects(run, folder).filter(
+  const isNeededByParent = run.needs.createIsNeededPredicate(parents);
+  return listUnneededObjects(run, listing).filter(
     (object) =>
       !isNeededByParent(object.kind, object.digest) &&
-      (folder[object.kind].get(object.digest)!.modified < writtenBefore ||
-        isDueForDeletion(run, folder, object, now)),
+      (listing[object.kind].get(object.digest)!.modified < writtenBefore ||
+        isDueForDeletion(run, listing, object, now)),
   );
 }
 
@@ -136,38 +142,43 @@ export async function deleteFreeableObjects(
   initialListing: PruneListing,
   now: Date,
 ): Promise<PruneListing> {
-  const folder = await listForPrune(run.cluster, run.options.signal);
-  const remainingListing = { ...folder, chunk: new Map(folder.chunk), table: new Map(folder.table) };
-  let remainingObjects = listFreeableObjects(run, folder, initialListing, now);
+  const listing = await listForPrune(run.cluster, run.options.signal);
+  const remainingListing = { ...listing, chunk: new Map(listing.chunk), table: new Map(listing.table) };
+  let remainingObjects = listFreeableObjects(run, listing, initialListing, now);
   while (remainingObjects.length > 0) {
     const announcedAt = await announceByDeletingIdleFlag(run, 'data');
     if (announcedAt === undefined) break;
     // List the records twice, because a listing is not atomic. A single listing can miss both a new record and its
     // parent, if another prune deletes the parent meanwhile.
     await refreshRecordsAndLists(run);
-    remainingObjects = await filterStillUnneeded(run, remainingObjects);
-    const count = remainingObjects.length;
+    remainingObjects = await refreshAndFilterUnneeded(run, remainingObjects);
+    const countBeforeDeleting = remainingObjects.length;
     while (remainingObjects.length > 0 && (await run.isAnnouncementFresh(announcedAt))) {
       const batch = remainingObjects.splice(0, DELETE_CONCURRENCY);
       await forEachConcurrently(batch, { atOnce: DELETE_CONCURRENCY }, (object) => deleteObject(run, object));
       for (const { kind, digest } of batch) remainingListing[kind].delete(digest);
       // Version 0.2.0 does not wait for a prune that announced itself by deleting an idle flag. Read the records again
       // after each batch, to notice as early as possible that version 0.2.0 has copied a snapshot.
-      if (remainingObjects.length > 0) remainingObjects = await filterStillUnneeded(run, remainingObjects);
+      if (remainingObjects.length > 0)
+        remainingObjects = await refreshAndFilterUnneeded(run, remainingObjects);
     }
-    if (remainingObjects.length > 0 && remainingObjects.length === count) throw tooSlowError(run.cluster);
+    if (remainingObjects.length > 0 && remainingObjects.length === countBeforeDeleting)
+      throw pruneTooSlowError(run.cluster);
   }
   return remainingListing;
 }
 
-async function filterStillUnneeded(run: PruneRun, objects: readonly NeededObject[]): Promise<NeededObject[]> {
+async function refreshAndFilterUnneeded(
+  run: PruneRun,
+  objects: readonly NeededObject[],
+): Promise<NeededObject[]> {
   await refreshRecordsAndLists(run);
   return objects.filter(({ kind, digest }) => !run.isNeeded(kind, digest));
 }
 
 /**
  * Finds the snapshots that a running backup may use as its parent. A backup reuses only the objects of its parent,
- * which was the newest snapshot at some time within `backupMs`. Such a parent may have been deleted by an earlier run.
+ * which was the newest snapshot at some time within `maxBackupMs`. Such a parent may have been deleted by an earlier run.
  * Its objects were then either written after `writtenBefore`, or inherited from the oldest of `parents`.
  */
 function findPossibleParentSnapshots(
@@ -175,7 +186,7 @@ function findPossibleParentSnapshots(
   { snapshots, arrivals }: PruneListing,
   now: Date,
 ): { readonly parents: readonly string[]; readonly writtenBefore: Date } {
-  const earliestStart = new Date(+now - getDeletionTimings(run.cluster.store).backupMs);
+  const earliestStart = new Date(+now - getDeletionTimings(run.cluster.store).maxBackupMs);
   const isRecent = (id: string): boolean => arrivals.get(id)! > earliestStart;
   const oldestParent = snapshots.findLast((id) => !isRecent(id) && !isBackdatedId(id));
   const parents = snapshots.filter((id) => id === oldestParent || isRecent(id));

@@ -8,7 +8,7 @@ import { createCredentialRing, issueMaintenanceCredential } from '../keys/creden
 import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { clusterByName, type Cluster } from '../cluster/cluster-folder.ts';
 import { splitSegmentObject, putSegment } from '../change-log/segment.ts';
-import { joinSegments } from '../change-log/joined-segments.ts';
+import { buildMergedObject } from '../change-log/joined-segments.ts';
 import { readSegmentHeaders } from '../change-log/segment-headers.ts';
 import { listSegmentObjects } from '../change-log/list-change-log.ts';
 import { listSegments } from '../change-log/segment-objects.ts';
@@ -52,7 +52,7 @@ async function followTimes(count: number, everyMinutes = 1): Promise<string[]> {
   }
   return ids;
 }
-/** Reads segments in the form that `joinSegments` takes, with `BEGIN` as their arrival time. */
+/** Reads segments in the form that `buildMergedObject` takes, with `BEGIN` as their arrival time. */
 const readForJoining = (ids: readonly string[], by = cluster) =>
   Promise.all(
     ids.map(async (id) => {
@@ -211,7 +211,7 @@ describe('joining change-log segments', () => {
     expect((await objects()).single).toEqual(late);
     expect(await validSegmentIds()).toEqual(good);
     // Nor can a retired maintenance key make them valid by claiming an earlier arrival time.
-    const { id, parts } = joinSegments(thief, await readForJoining(late, thief));
+    const { id, parts } = buildMergedObject(thief, await readForJoining(late, thief));
     const object = changeLogObjectName(cluster.id, id);
     await test.storage.put(object, parts);
     expect(await validSegmentIds()).toEqual(good);
@@ -226,7 +226,7 @@ describe('joining change-log segments', () => {
 
   it('is repeated if the joined object was written after its key epoch ended', async () => {
     const ids = await followTimes(3);
-    const { id, parts } = joinSegments(cluster, await readForJoining(ids));
+    const { id, parts } = buildMergedObject(cluster, await readForJoining(ids));
     const ended = addEpoch(test.bundle, clock.now);
     cluster = { ...cluster, ring: createOwnerRing(ended) };
     advanceMinutes(1);
@@ -269,8 +269,11 @@ describe('joining change-log segments', () => {
   it('deletes nothing on the evidence of a retired key or of another object from the same hour', async () => {
     const ids = await followTimes(4);
     const all = await readForJoining(ids);
-    const put = async (who: Cluster, ...joined: Parameters<typeof joinSegments>[1][]): Promise<string[]> => {
-      const made = joined.map((each) => joinSegments(who, each, String(joined.length)));
+    const put = async (
+      who: Cluster,
+      ...joined: Parameters<typeof buildMergedObject>[1][]
+    ): Promise<string[]> => {
+      const made = joined.map((each) => buildMergedObject(who, each, String(joined.length)));
       for (const { id, parts } of made) await test.storage.put(changeLogObjectName(cluster.id, id), parts);
       return made.map(({ id }) => id);
     };
@@ -296,9 +299,9 @@ describe('joining change-log segments', () => {
   it('ignores a joined object that was not signed with the maintenance key', async () => {
     const ids = await followTimes(2);
     const other = await makeTestStore();
-    const ring = { ...test.ring, keeperKey: () => other.ring.keeperKey(1) };
+    const ring = { ...test.ring, maintenancePrivateKey: () => other.ring.maintenancePrivateKey(1) };
     await other.remove();
-    const { id, parts } = joinSegments({ ...cluster, ring }, await readForJoining(ids));
+    const { id, parts } = buildMergedObject({ ...cluster, ring }, await readForJoining(ids));
     await test.storage.put(changeLogObjectName(cluster.id, id), parts);
     for (let hour = 0; hour < 2; hour++) {
       advanceMinutes(61);

@@ -9,7 +9,7 @@ import {
 import { type Cluster, withoutCacheOrOlderVersions } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { SEGMENT_BYTES, decodeAndVerifySegment, splitSegmentObject } from '../change-log/segment.ts';
-import { joinSegments, type JoinedSegment } from '../change-log/joined-segments.ts';
+import { buildMergedObject, type JoinedSegment } from '../change-log/joined-segments.ts';
 import { readHeadersOfObject } from '../change-log/object-headers.ts';
 import { type ListedSegment } from '../change-log/list-change-log.ts';
 import { decodeAndVerifySegments } from '../change-log/segment-rows.ts';
@@ -24,10 +24,10 @@ const MAX_BYTES = 16 * 1024 * 1024;
 const READ_CONCURRENCY = 8;
 
 /**
- * Objects (`segments`) that are redundant, because the joined object `by` contains all of their segments.
+ * Objects (`segments`) that are redundant, because the joined object `containingObject` contains all of their segments.
  */
 interface Covered {
-  readonly by: ListedSegment;
+  readonly containingObject: ListedSegment;
   readonly segments: readonly ListedSegment[];
 }
 
@@ -40,21 +40,23 @@ interface Covered {
  * - That joined object must be at least an hour old, and the caller must first verify all of it with {@link
  *   isJoinedObjectIntact}.
  *
- * @param listed the objects with segments, in the order of the segments' ids
+ * @param listedObjects the objects with segments, in the order of the segments' ids
  * @param now by the store's clock
  * @returns the objects that have become redundant, oldest first
  * @throws StorageError; `key.needs-keeper`
  */
 export async function joinOldSegments(
   cluster: Cluster,
-  listed: readonly ListedSegment[],
+  listedObjects: readonly ListedSegment[],
   now: Date,
   signal: AbortSignal | undefined,
 ): Promise<readonly Covered[]> {
   const isOldEnoughToJoin = ({ modified }: ListedSegment): boolean => +now - +modified >= SETTLED_MS;
-  const renewedObjects = await renewSignaturesAfterRotation(cluster, listed, now, signal);
-  const redundantObjectGroups = renewedObjects.filter(({ by }) => isOldEnoughToJoin(by));
-  for (const objectsOfHour of Map.groupBy(listed, ({ id }) => getIdHourPrefix(id)).values()) {
+  const supersededByResigning = await renewSignaturesAfterRotation(cluster, listedObjects, now, signal);
+  const redundantObjectGroups = supersededByResigning.filter(({ containingObject }) =>
+    isOldEnoughToJoin(containingObject),
+  );
+  for (const objectsOfHour of Map.groupBy(listedObjects, ({ id }) => getIdHourPrefix(id)).values()) {
     signal?.throwIfAborted();
     const joinedObjects = objectsOfHour.filter(({ id }) => isMergedObjectId(id));
     let singleSegments = objectsOfHour.filter(({ id }) => !isMergedObjectId(id));
@@ -62,12 +64,12 @@ export async function joinOldSegments(
       const containedIds = await readSegmentIds(cluster, joinedObject, signal);
       const segments = singleSegments.filter(({ id }) => containedIds.has(getSegmentId(id)));
       if (segments.length > 0 && isOldEnoughToJoin(joinedObject))
-        redundantObjectGroups.push({ by: joinedObject, segments });
+        redundantObjectGroups.push({ containingObject: joinedObject, segments });
       singleSegments = singleSegments.filter(({ id }) => !containedIds.has(getSegmentId(id)));
     }
     if (!singleSegments.every(isOldEnoughToJoin)) continue;
-    for (const part of splitIntoSizeLimitedGroups(singleSegments))
-      await writeJoinedObject(cluster, part, signal);
+    for (const segmentGroup of splitIntoSizeLimitedGroups(singleSegments))
+      await writeJoinedObjectIfUseful(cluster, segmentGroup, signal);
   }
   return redundantObjectGroups;
 }
@@ -80,14 +82,14 @@ export async function joinOldSegments(
  */
 async function renewSignaturesAfterRotation(
   cluster: Cluster,
-  listed: readonly ListedSegment[],
+  listedObjects: readonly ListedSegment[],
   now: Date,
   signal: AbortSignal | undefined,
 ): Promise<readonly Covered[]> {
   const epochStarts = cluster.ring.epochs.slice(1).map(({ created }) => Date.parse(created));
   const rotatedAtMs = epochStarts.findLast((each) => each <= now.getTime()) ?? -Infinity;
   const predatesRotation = ({ modified }: ListedSegment): boolean => modified.getTime() < rotatedAtMs;
-  const joinedObjects = listed.filter(({ id }) => isMergedObjectId(id));
+  const joinedObjects = listedObjects.filter(({ id }) => isMergedObjectId(id));
   const signedObjectsByHour = Map.groupBy(
     joinedObjects.filter((each) => !predatesRotation(each)),
     ({ id }) => getIdHourPrefix(id),
@@ -106,7 +108,7 @@ async function renewSignaturesAfterRotation(
       signal,
     );
     if (containingObject === undefined) await rejoinIntactSegments(cluster, each.id, signal);
-    else redundantObjectGroups.push({ by: containingObject, segments: [each] });
+    else redundantObjectGroups.push({ containingObject, segments: [each] });
   });
   return redundantObjectGroups;
 }
@@ -145,37 +147,38 @@ async function readSegmentIds(
 function splitIntoSizeLimitedGroups(
   segments: readonly ListedSegment[],
 ): readonly (readonly ListedSegment[])[] {
-  const parts: ListedSegment[][] = [];
+  const groups: ListedSegment[][] = [];
   let remainingBytes = 0;
   for (const segment of segments) {
     remainingBytes -= segment.size;
-    if (remainingBytes >= 0) parts.at(-1)!.push(segment);
+    if (remainingBytes >= 0) groups.at(-1)!.push(segment);
     else {
-      parts.push([segment]);
+      groups.push([segment]);
       remainingBytes = MAX_BYTES - segment.size;
     }
   }
-  return parts;
+  return groups;
 }
 
-async function writeJoinedObject(
+async function writeJoinedObjectIfUseful(
   cluster: Cluster,
-  listed: readonly ListedSegment[],
+  listedObjects: readonly ListedSegment[],
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { storage } = cluster.store;
   // A lone segment is merged only after a key rotation. It needs the signature to stay valid in a copy.
   const { ring } = cluster;
-  const mayHaveOldKey = ring.epoch > 1 && !arrivedAfterEpochEnd(ring, ring.epoch - 1, listed[0]!.modified);
+  const mayHaveOldKey =
+    ring.epoch > 1 && !arrivedAfterEpochEnd(ring, ring.epoch - 1, listedObjects[0]!.modified);
   // A recent segment is always merged, because every reader needs an extra list request as long as the segment's folder exists.
-  const hasRecent = listed.some(({ id }) => isRecentSegmentId(id));
-  if (listed.length === 1 && !mayHaveOldKey && !hasRecent) return;
-  const bytes = listed.reduce((sum, { size }) => sum + size, 0);
+  const hasRecentSegment = listedObjects.some(({ id }) => isRecentSegmentId(id));
+  if (listedObjects.length === 1 && !mayHaveOldKey && !hasRecentSegment) return;
+  const totalBytes = listedObjects.reduce((sum, { size }) => sum + size, 0);
   // Use a separate memory budget, because each read below also reserves memory.
-  await withMemoryBudget(`${storage.url}#joined`, bytes, async () => {
+  await withMemoryBudget(`${storage.url}#joined`, totalBytes, async () => {
     const tryReadForJoining = (each: ListedSegment) =>
       ignoreObjectError(readSegmentForJoining(cluster, each, signal), signal);
-    const segments = (await mapConcurrently(listed, READ_CONCURRENCY, tryReadForJoining)).filter(
+    const segments = (await mapConcurrently(listedObjects, READ_CONCURRENCY, tryReadForJoining)).filter(
       (each) => each !== undefined,
     );
     // Segments written with a retired key are invalid. They stay single until they expire.
@@ -183,11 +186,11 @@ async function writeJoinedObject(
       ({ epoch, arrived }) => !arrivedAfterEpochEnd(cluster.ring, epoch, arrived),
     );
     if (
-      validSegments.length < (hasRecent ? 1 : 2) &&
+      validSegments.length < (hasRecentSegment ? 1 : 2) &&
       validSegments.every(({ epoch }) => epoch === cluster.ring.epoch)
     )
       return;
-    const { id, parts } = joinSegments(cluster, validSegments);
+    const { id, parts } = buildMergedObject(cluster, validSegments);
     await storage.put(changeLogObjectName(cluster.id, id), parts, { signal });
   });
 }
@@ -202,7 +205,7 @@ function readSegmentForJoining(
   signal: AbortSignal | undefined,
 ): Promise<(JoinedSegment & { readonly chunk: Uint8Array }) | undefined> {
   const name = changeLogObjectName(cluster.id, id);
-  const openSegmentBytes = (bytes: Buffer) => {
+  const decodeUnlessRetraction = (bytes: Buffer) => {
     const { chunk, epoch, missed: retraction } = decodeAndVerifySegment(cluster, id, bytes);
     if (retraction !== undefined) return undefined;
     return { id: getSegmentId(id), arrived, epoch, head: splitSegmentObject(bytes, name).head, chunk };
@@ -211,7 +214,7 @@ function readSegmentForJoining(
     withoutCacheOrOlderVersions(cluster).store,
     name,
     SEGMENT_BYTES,
-    openSegmentBytes,
+    decodeUnlessRetraction,
     signal,
   );
 }
@@ -223,9 +226,11 @@ export async function isJoinedObjectIntact(
   signal?: AbortSignal,
 ): Promise<boolean> {
   const { store } = withoutCacheOrOlderVersions(cluster);
-  const hasSegments = (bytes: Buffer): boolean => decodeAndVerifySegments(cluster, id, bytes).length > 0;
+  const verifyHasSegments = (bytes: Buffer): boolean =>
+    decodeAndVerifySegments(cluster, id, bytes).length > 0;
   const name = changeLogObjectName(cluster.id, id);
   return (
-    (await ignoreObjectError(readObject(store, name, SEGMENT_BYTES, hasSegments, signal), signal)) ?? false
+    (await ignoreObjectError(readObject(store, name, SEGMENT_BYTES, verifyHasSegments, signal), signal)) ??
+    false
   );
 }

@@ -18,36 +18,36 @@ export async function listForPrune(
   { store, id }: Pick<Cluster, 'store' | 'id'>,
   signal: AbortSignal | undefined,
 ): Promise<PruneListing> {
-  const chunk = new Map<string, ObjectInfo>();
-  const table = new Map<string, ObjectInfo>();
+  const chunksByDigest = new Map<string, ObjectInfo>();
+  const tablesByDigest = new Map<string, ObjectInfo>();
   const deletionLists = new Map<string, ObjectInfo>();
-  const record = new Map<string, ObjectInfo>();
-  const roots = new Map<string, Date>();
+  const recordsById = new Map<string, ObjectInfo>();
+  const rootCopyTimes = new Map<string, Date>();
   const markers = createEmptyMarkerIds();
-  const notes: string[] = [];
+  const damageNoteIds: string[] = [];
   const unknownNames: string[] = [];
   for await (const info of listWithinMemoryLimit(store.storage, clusterPrefix(id), { signal })) {
     const parsedName = parseObjectName(info.name);
-    if (parsedName.kind === 'chunk') chunk.set(parsedName.id, info);
-    else if (parsedName.kind === 'table') table.set(parsedName.id, info);
-    else if (parsedName.kind === 'snapshot') record.set(parsedName.id, info);
+    if (parsedName.kind === 'chunk') chunksByDigest.set(parsedName.id, info);
+    else if (parsedName.kind === 'table') tablesByDigest.set(parsedName.id, info);
+    else if (parsedName.kind === 'snapshot') recordsById.set(parsedName.id, info);
     else if (parsedName.kind === 'doomed') deletionLists.set(parsedName.id, info);
-    else if (parsedName.kind === 'roots') roots.set(parsedName.id, info.modified);
+    else if (parsedName.kind === 'roots') rootCopyTimes.set(parsedName.id, info.modified);
     else if (parsedName.kind in markers) markers[parsedName.kind as MarkerKind].push(parsedName.id);
-    else if (parsedName.kind === 'note') notes.push(parsedName.id);
+    else if (parsedName.kind === 'note') damageNoteIds.push(parsedName.id);
     else if (parsedName.kind === 'unknown') unknownNames.push(info.name);
   }
-  const arrivals = new Map([...record].map(([snapshot, { modified }]) => [snapshot, modified]));
+  const recordWriteTimes = new Map([...recordsById].map(([snapshot, { modified }]) => [snapshot, modified]));
   return {
-    chunk,
-    table,
-    record,
+    chunk: chunksByDigest,
+    table: tablesByDigest,
+    record: recordsById,
     deletionLists,
-    notes,
+    notes: damageNoteIds,
     markers,
-    roots,
+    roots: rootCopyTimes,
     unknown: unknownNames,
-    arrivals,
-    snapshots: [...record.keys()].sort(),
+    arrivals: recordWriteTimes,
+    snapshots: [...recordsById.keys()].sort(),
   };
 }

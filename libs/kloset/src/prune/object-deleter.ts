@@ -47,22 +47,22 @@ export class ObjectDeleter {
   }
 
   /** Adds a deleted object to the total of freed space. */
-  countFreed(size: number): void {
+  addToFreedTotals(size: number): void {
     this.#freed = { objects: this.#freed.objects + 1, bytes: this.#freed.bytes + size };
   }
 
   /** @returns false if the storage refused the deletion or did not finish it in time */
-  async delete(name: string, info: { readonly size: number } | undefined): Promise<boolean> {
+  async tryDelete(name: string, info: { readonly size: number } | undefined): Promise<boolean> {
     const { dryRun, signal } = this.#options;
     signal?.throwIfAborted();
     if (dryRun) return true;
     const store = this.#store;
-    const timeout = AbortSignal.timeout(getDeletionTimings(store).freshMs);
+    const timeout = AbortSignal.timeout(getDeletionTimings(store).maxListingAgeMs);
     try {
       await store.storage.delete(name, {
         signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
       });
-      await store.cache?.forget(name);
+      await store.cache?.evict(name);
       return true;
     } catch (error) {
       if (timeout.aborted && signal?.aborted !== true) {

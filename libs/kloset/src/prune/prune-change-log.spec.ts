@@ -15,7 +15,7 @@ import { putSegment, putRetraction } from '../change-log/segment.ts';
 import { listSegments } from '../change-log/segment-objects.ts';
 import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
 import { putDamageNote } from '../damage/damage-notes.ts';
-import { putMarker } from '../markers/markers.ts';
+import { putMarkerUnlessValidExists } from '../markers/markers.ts';
 import { applyForgetPlan, planForget } from '../retention/forget.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
@@ -156,7 +156,7 @@ describe('pruning the change log', () => {
     pass(2);
     await backUp();
     expect(await run()).toMatchObject({ followed: 0 });
-    await putMarker(cluster, 'forgotten', first.summary.id, {}, clock.now);
+    await putMarkerUnlessValidExists(cluster, 'forgotten', first.summary.id, {}, clock.now);
     expect(await run({ dryRun: true })).toMatchObject({ removed: [first.summary.id], followed: 1 });
     expect(await run()).toMatchObject({ removed: [first.summary.id], followed: 1 });
     expect(await left()).toEqual([near]);
@@ -289,7 +289,7 @@ describe('pruning the change log', () => {
     const old = await backUp();
     pass(1);
     await backUp();
-    await putMarker(cluster, 'forgotten', old.summary.id, {}, clock.now);
+    await putMarkerUnlessValidExists(cluster, 'forgotten', old.summary.id, {}, clock.now);
     const [list, folders] = [test.storage.list.bind(test.storage), test.storage.folders.bind(test.storage)];
     jest.spyOn(test.storage, 'list').mockImplementation((prefix, options) => {
       if (prefix.startsWith('followed/')) throw new StorageError('storage.denied', 'nobody may');

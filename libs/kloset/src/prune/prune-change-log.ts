@@ -39,9 +39,9 @@ interface RecoveryWindow {
   readonly now: Date;
   readonly keepMs: number;
   /** When the oldest remaining snapshot was taken. Undefined if that is unknown. */
-  readonly oldest: Date | undefined;
+  readonly oldestSnapshotTime: Date | undefined;
   /** When each possible base snapshot was taken, oldest first. */
-  readonly taken: readonly Date[];
+  readonly baseSnapshotTimes: readonly Date[];
 }
 
 interface Options {
@@ -62,20 +62,21 @@ interface Options {
  * if a later object does, so that the change log never gets a hole.
  */
 function createExpiryPredicate(
-  { now, keepMs, oldest, taken }: RecoveryWindow,
+  { now, keepMs, oldestSnapshotTime, baseSnapshotTimes }: RecoveryWindow,
   listed: readonly ListedSegment[],
 ): (object: ListedSegment) => boolean {
   const isOutsideRecoveryWindow = ({ modified }: ListedSegment): boolean =>
     keepMs === 0 || +now - +modified >= keepMs;
   const windowStart = listed.every(isOutsideRecoveryWindow) ? Infinity : +now - keepMs;
-  const neededFrom = keepMs === 0 ? Infinity : findChangeLogRetentionStart(taken, windowStart);
+  const retentionStartMs =
+    keepMs === 0 ? Infinity : findChangeLogRetentionStart(baseSnapshotTimes, windowStart);
   const isExpired = (object: ListedSegment): boolean =>
-    (isOutsideRecoveryWindow(object) && +object.modified <= neededFrom) ||
-    (oldest !== undefined && +oldest - +object.modified >= DAY_MS);
-  const expiredUntil = listed
+    (isOutsideRecoveryWindow(object) && +object.modified <= retentionStartMs) ||
+    (oldestSnapshotTime !== undefined && +oldestSnapshotTime - +object.modified >= DAY_MS);
+  const expiredUntilMs = listed
     .filter(isExpired)
     .reduce((latest, { id, modified }) => Math.max(latest, Math.min(+parseIdTime(id), +modified)), 0);
-  return (object) => isExpired(object) || +parseIdTime(object.id) < expiredUntil;
+  return (object) => isExpired(object) || +parseIdTime(object.id) < expiredUntilMs;
 }
 
 /**
@@ -92,39 +93,39 @@ export async function pruneChangeLog(
   { dryRun, signal, warn }: Options,
 ): Promise<number> {
   const allObjects = await listAllChangeLogObjects(cluster, signal);
-  const listedObjects = sortBySegmentId(allObjects.filter(({ id }) => !isIndexId(id)));
-  const isExpired = createExpiryPredicate(window, listedObjects);
+  const segmentObjects = sortBySegmentId(allObjects.filter(({ id }) => !isIndexId(id)));
+  const isExpired = createExpiryPredicate(window, segmentObjects);
   let removedCount = 0;
-  await tryDeleteInBatches(cluster, listedObjects.filter(isExpired), deleter, ({ size }) => {
-    deleter.countFreed(size);
+  await tryDeleteInBatches(cluster, segmentObjects.filter(isExpired), deleter, ({ size }) => {
+    deleter.addToFreedTotals(size);
     removedCount++;
   });
   if (dryRun) return removedCount;
-  const remainingObjects = listedObjects.filter((each) => !isExpired(each));
+  const remainingObjects = segmentObjects.filter((each) => !isExpired(each));
   const indexes = allObjects.filter(({ id }) => isIndexId(id));
   await tryDeleteInBatches(cluster, findObsoleteIndexes(indexes, remainingObjects, window.now), deleter);
   try {
     const recentSegments = remainingObjects.filter(({ id }) => isRecentSegmentId(id));
-    const ordinaryObjects = remainingObjects.filter(({ id }) => !isRecentSegmentId(id));
+    const nonRecentObjects = remainingObjects.filter(({ id }) => !isRecentSegmentId(id));
     const removeSegments = (segments: readonly ListedSegment[]) =>
       tryDeleteInBatches(cluster, segments, deleter);
-    const { uncovered, refusedFromMs } = await deleteRolledUpSegments(
+    const { segmentsWithoutRollUp, firstRefusedSeriesMs } = await deleteRolledUpSegments(
       cluster,
-      { recent: recentSegments, ordinary: ordinaryObjects },
+      { recent: recentSegments, ordinary: nonRecentObjects },
       window.now,
       removeSegments,
       signal,
     );
-    const coveredObjects = await joinOldSegments(
+    const redundantObjectGroups = await joinOldSegments(
       cluster,
-      sortBySegmentId([...ordinaryObjects, ...uncovered]),
+      sortBySegmentId([...nonRecentObjects, ...segmentsWithoutRollUp]),
       window.now,
       signal,
     );
-    for (const { by, segments } of coveredObjects) {
+    for (const { containingObject, segments } of redundantObjectGroups) {
       // A listing cannot show a roll-up inside a merged object, so the recent segments must be deleted before their roll-ups.
-      if (+parseIdTime(by.id) >= refusedFromMs) continue;
-      if (!(await isJoinedObjectIntact(cluster, by, signal))) continue;
+      if (+parseIdTime(containingObject.id) >= firstRefusedSeriesMs) continue;
+      if (!(await isJoinedObjectIntact(cluster, containingObject, signal))) continue;
       if (!(await tryDeleteInBatches(cluster, segments, deleter))) break;
     }
     await removeEmptySeriesFolders(cluster, window.now, signal);
@@ -142,10 +143,10 @@ function findObsoleteIndexes(
   segments: readonly ListedSegment[],
   now: Date,
 ): ListedSegment[] {
-  const settledIndexes = indexes.filter(({ modified }) => +now - +modified >= SETTLED_MS);
-  const currentIndexes = new Set(withoutSupersededIndexes(settledIndexes));
+  const hourOldIndexes = indexes.filter(({ modified }) => +now - +modified >= SETTLED_MS);
+  const currentIndexes = new Set(withoutSupersededIndexes(hourOldIndexes));
   const oldestMs = segments[0] === undefined ? Infinity : +parseIdTime(segments[0].id);
-  const supersededIndexes = new Set(settledIndexes.filter((each) => !currentIndexes.has(each)));
+  const supersededIndexes = new Set(hourOldIndexes.filter((each) => !currentIndexes.has(each)));
   return indexes.filter(
     (each) => supersededIndexes.has(each) || parseIndexPeriod(each.id).untilMs <= oldestMs,
   );
@@ -180,7 +181,7 @@ async function tryDeleteInBatches(
       objects.slice(offset, offset + DELETE_CONCURRENCY),
       { atOnce: DELETE_CONCURRENCY },
       async (object) => {
-        if (!(await deleter.delete(changeLogObjectName(cluster.id, object.id), object))) return;
+        if (!(await deleter.tryDelete(changeLogObjectName(cluster.id, object.id), object))) return;
         deletedCount++;
         onRemoved(object);
       },

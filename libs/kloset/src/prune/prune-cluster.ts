@@ -3,7 +3,7 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
 import { isSnapshotDamaged } from '../snapshots/missing-objects.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
-import { listDeletionLists } from '../pending-deletion/deletion-lists.ts';
+import { listDeletionListTimes } from '../pending-deletion/deletion-lists.ts';
 import { writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
 import { canBeBaseSnapshot } from '../retention/base-snapshots.ts';
 import { type History } from '../retention/snapshot-history.ts';
@@ -54,61 +54,62 @@ export async function pruneCluster(cluster: Cluster, options: PruneClusterOption
   } catch (error) {
     if (!(error instanceof KlosetStoreError)) throw error;
     // Report this error only as a warning if the run already failed with the same code, because the earlier failure caused it.
-    if (run.stopped?.code === error.code) run.warnings.add(error.message);
-    else run.stopped = error;
+    if (run.reportedError?.code === error.code) run.warnings.add(error.message);
+    else run.reportedError = error;
   }
-  return run.result();
+  return run.buildReport();
 }
 
 async function runPruneSteps(run: PruneRun): Promise<void> {
   const { signal } = run.options;
   // If the host was suspended, this estimate is too early. That is safe, because less is then deleted.
   const startedAt = await run.cluster.store.storage.now();
-  const folder = await listForPrune(run.cluster, signal);
-  if (folder.unknown.length > 0) throw unknownNamesError(folder.unknown);
-  const history = await loadHistoryAndNeededObjects(run, folder);
-  await run.lists.refresh(getModificationTimes(folder.deletionLists));
-  await deleteForgottenRecords(run, folder, history);
+  const listing = await listForPrune(run.cluster, signal);
+  if (listing.unknown.length > 0) throw unknownNamesError(listing.unknown);
+  const history = await loadHistoryAndNeededObjects(run, listing);
+  await run.deletionLists.refresh(getModificationTimes(listing.deletionLists));
+  await deleteForgottenRecords(run, listing, history);
   if (run.options.hasChangeLog)
-    await run.tryWriting(() => deleteExpiredSegments(run, folder, history, startedAt));
-  await requireNeededObjectsPresent(run, folder, history);
-  if (!run.isStoreFull) await run.tryWriting(() => deleteDueAndScheduleUnneeded(run, folder, startedAt));
-  if (run.isStoreFull || (await shouldSkipGraceToFreeSpace(run, folder, startedAt)))
-    await pruneObjectsOfFullStore(run, folder, startedAt);
-  await run.tryWriting(() => deleteObsoleteMetadata(run, folder, startedAt));
+    await run.runUntilStoreFull(() => runChangeLogPrune(run, listing, history, startedAt));
+  await requireNeededObjectsPresent(run, listing, history);
+  if (!run.isStoreFull)
+    await run.runUntilStoreFull(() => deleteDueAndScheduleUnneeded(run, listing, startedAt));
+  if (run.isStoreFull || (await shouldSkipGraceToFreeSpace(run, listing, startedAt)))
+    await pruneObjectsOfFullStore(run, listing, startedAt);
+  await run.runUntilStoreFull(() => deleteObsoleteMetadata(run, listing, startedAt));
   await run.cluster.store.writeDeferredMarkers?.(run.cluster.id);
   if (run.forgottenWithRetiredKey.size > 0) throw retiredKeyError([...run.forgottenWithRetiredKey]);
 }
 
-async function deleteDueAndScheduleUnneeded(run: PruneRun, folder: PruneListing, now: Date): Promise<void> {
-  await deleteDueObjects(run, folder, now);
-  await scheduleDeletions(run, folder);
+async function deleteDueAndScheduleUnneeded(run: PruneRun, listing: PruneListing, now: Date): Promise<void> {
+  await deleteDueObjects(run, listing, now);
+  await scheduleDeletions(run, listing);
 }
 
 /**
  * Whether the store is full and has objects that could be deleted before their grace period ends. Free space is tested
  * only if such objects exist, because the test uploads a whole chunk.
  */
-async function shouldSkipGraceToFreeSpace(run: PruneRun, folder: PruneListing, now: Date): Promise<boolean> {
-  const isNotYetDue = (object: NeededObject): boolean => !isDueForDeletion(run, folder, object, now);
-  if (run.options.dryRun || !listFreeableObjects(run, folder, folder, now).some(isNotYetDue)) return false;
-  return run.options.rejectsChunks();
+async function shouldSkipGraceToFreeSpace(run: PruneRun, listing: PruneListing, now: Date): Promise<boolean> {
+  const isNotYetDue = (object: NeededObject): boolean => !isDueForDeletion(run, listing, object, now);
+  if (run.options.dryRun || !listFreeableObjects(run, listing, listing, now).some(isNotYetDue)) return false;
+  return run.options.isStoreTooFullForChunk();
 }
 
-async function pruneObjectsOfFullStore(run: PruneRun, folder: PruneListing, now: Date): Promise<void> {
-  run.removals.clearPostponed('grace', 'minimum-storage');
-  const remainingListing = await deleteFreeableObjects(run, folder, now);
-  const continueNormally = async (): Promise<void> => {
-    await writeMissingIdleFlags(run.cluster, await listDeletionLists(run.cluster), run.options.signal);
+async function pruneObjectsOfFullStore(run: PruneRun, listing: PruneListing, now: Date): Promise<void> {
+  run.deleter.clearPostponed('grace', 'minimum-storage');
+  const remainingListing = await deleteFreeableObjects(run, listing, now);
+  const restoreFlagsAndPrune = async (): Promise<void> => {
+    await writeMissingIdleFlags(run.cluster, await listDeletionListTimes(run.cluster), run.options.signal);
     await deleteDueAndScheduleUnneeded(run, remainingListing, now);
   };
-  if (await run.tryWriting(continueNormally)) return;
-  run.removals.clearPostponed('grace', 'minimum-storage');
-  const { backupMs } = getDeletionTimings(run.cluster.store);
-  run.removals.recordPostponed(
+  if (await run.runUntilStoreFull(restoreFlagsAndPrune)) return;
+  run.deleter.clearPostponed('grace', 'minimum-storage');
+  const { maxBackupMs } = getDeletionTimings(run.cluster.store);
+  run.deleter.recordPostponed(
     'grace',
     listUnneededObjects(run, remainingListing),
-    new Date(+now + backupMs),
+    new Date(+now + maxBackupMs),
   );
   run.warnings.add('the store still rejects writes. A server may need a few minutes to notice freed space');
 }
@@ -130,29 +131,36 @@ async function findTrailingDamagedSnapshots(
   return [];
 }
 
-async function deleteExpiredSegments(
+async function runChangeLogPrune(
   run: PruneRun,
-  folder: PruneListing,
+  listing: PruneListing,
   history: History,
   now: Date,
 ): Promise<void> {
   const { keepChangeLogMs: keepMs = KEEP_CHANGE_LOG_MS, massDeletion, dryRun, signal } = run.options;
-  const bases = history.present.filter(canBeBaseSnapshot);
-  const snapshotTimes = bases.map(({ time }) => time);
-  const window = { now, keepMs, taken: snapshotTimes, oldest: findOldestSnapshotTime(run, folder, history) };
+  const baseSnapshots = history.present.filter(canBeBaseSnapshot);
+  const snapshotTimes = baseSnapshots.map(({ time }) => time);
+  const window = {
+    now,
+    keepMs,
+    baseSnapshotTimes: snapshotTimes,
+    oldestSnapshotTime: findOldestSnapshotTime(run, listing, history),
+  };
   try {
     const warn = (sentence: string): void => void run.warnings.add(sentence);
     const options = { dryRun, signal, warn };
     const extendedWindow = await extendWindowForMassDeletions(run.cluster, window, massDeletion, signal);
-    const snapshotsBeforeWindow = bases.filter(({ time }) => +time <= +now - extendedWindow.keepMs);
-    const damagedBases = await findTrailingDamagedSnapshots(run.cluster, folder, snapshotsBeforeWindow);
+    const snapshotsBeforeWindow = baseSnapshots.filter(({ time }) => +time <= +now - extendedWindow.keepMs);
+    const damagedBases = await findTrailingDamagedSnapshots(run.cluster, listing, snapshotsBeforeWindow);
     run.deletedChangeLogObjects = await pruneChangeLog(
       run.cluster,
       {
         ...extendedWindow,
-        taken: bases.filter((each) => !damagedBases.includes(each)).map(({ time }) => time),
+        baseSnapshotTimes: baseSnapshots
+          .filter((each) => !damagedBases.includes(each))
+          .map(({ time }) => time),
       },
-      run.removals,
+      run.deleter,
       options,
     );
   } catch (error) {
@@ -168,18 +176,24 @@ async function deleteExpiredSegments(
  */
 function findOldestSnapshotTime(
   run: PruneRun,
-  folder: PruneListing,
-  { present, forgotten, late }: History,
+  listing: PruneListing,
+  { present, forgotten, retiredKeySnapshots }: History,
 ): Date | undefined {
-  const times = new Map(
-    [...present, ...forgotten, ...late].map(({ id, time, arrived }) => [id, Math.min(+time, +arrived)]),
+  const snapshotTimesMsById = new Map(
+    [...present, ...forgotten, ...retiredKeySnapshots].map(({ id, time, arrived }) => [
+      id,
+      Math.min(+time, +arrived),
+    ]),
   );
-  const removedIds = new Set(run.removed);
+  const removedIds = new Set(run.deletedSnapshotIds);
   // `run.records` includes records that were deleted outside of prune and may be undeleted.
-  const remainingIds = [...new Set([...folder.snapshots, ...run.records])].filter(
+  const remainingIds = [...new Set([...listing.snapshots, ...run.records])].filter(
     (id) => !removedIds.has(id),
   );
-  const oldestMs = remainingIds.reduce((first, id) => Math.min(first, times.get(id) ?? -Infinity), Infinity);
+  const oldestMs = remainingIds.reduce(
+    (first, id) => Math.min(first, snapshotTimesMsById.get(id) ?? -Infinity),
+    Infinity,
+  );
   return Number.isFinite(oldestMs) ? new Date(oldestMs) : undefined;
 }
 

@@ -11,7 +11,7 @@ export function unknownNamesError(names: readonly string[]): KlosetStoreError {
   );
 }
 
-export function tooSlowError({ store, id }: Cluster): KlosetStoreError {
+export function pruneTooSlowError({ store, id }: Cluster): KlosetStoreError {
   return new KlosetStoreError(
     'prune.too-slow',
     `the store ${store.storage.url} responds too slowly to delete anything safely`,

@@ -29,7 +29,7 @@ export interface PrunedCluster {
 export interface PruneClusterOptions {
   readonly dryRun: boolean;
   /** Tests whether the store is full although it accepts small objects. */
-  readonly rejectsChunks: () => Promise<boolean>;
+  readonly isStoreTooFullForChunk: () => Promise<boolean>;
   /** Whether the cluster may have a change log. */
   readonly hasChangeLog: boolean;
   readonly keepChangeLogMs: number | undefined;
@@ -45,15 +45,15 @@ export const DELETE_CONCURRENCY = 16;
 export class PruneRun {
   readonly cluster: Cluster;
   readonly options: PruneClusterOptions;
-  readonly removed: string[] = [];
+  readonly deletedSnapshotIds: string[] = [];
   readonly kept: PrunedCluster['kept'][number][] = [];
   deletedChangeLogObjects = 0;
-  readonly removals: ObjectDeleter;
+  readonly deleter: ObjectDeleter;
   readonly warnings = new Set<string>();
   readonly needs: NeededObjectIndex = createNeededObjectIndex();
   /** The snapshots whose needed objects are in `needs` and that this run has not deleted. */
   readonly records = new Set<string>();
-  readonly lists: DeletionLists;
+  readonly deletionLists: DeletionLists;
   /** The digests that this run has put on a deletion list. */
   readonly announcedDigests = new Set<string>();
   /** When this run last wrote an announcement, by the store's clock. */
@@ -62,7 +62,7 @@ export class PruneRun {
   replacements: Replacements = new Map();
   /** Snapshots whose `forgotten` marker was signed with a retired maintenance key. */
   readonly forgottenWithRetiredKey = new Set<string>();
-  stopped: KlosetStoreError | undefined;
+  reportedError: KlosetStoreError | undefined;
   /** Whether the rules of full-store.ts apply. */
   isStoreFull = false;
 
@@ -70,19 +70,19 @@ export class PruneRun {
     this.cluster = cluster;
     this.options = options;
     const warn = (warning: string): void => void this.warnings.add(warning);
-    this.removals = new ObjectDeleter(cluster.store, options, (error) => this.recordFailure(error));
-    this.lists = new DeletionLists(cluster, warn);
+    this.deleter = new ObjectDeleter(cluster.store, options, (error) => this.recordFailure(error));
+    this.deletionLists = new DeletionLists(cluster, warn);
   }
 
-  result(): PrunedCluster {
+  buildReport(): PrunedCluster {
     return {
       cluster: this.cluster.id,
-      removed: this.removed,
+      removed: this.deletedSnapshotIds,
       kept: this.kept,
       followed: this.deletedChangeLogObjects,
-      freed: this.removals.freed,
-      waiting: this.removals.waiting,
-      stopped: this.stopped,
+      freed: this.deleter.freed,
+      waiting: this.deleter.waiting,
+      stopped: this.reportedError,
       warnings: [...this.warnings],
     };
   }
@@ -90,7 +90,7 @@ export class PruneRun {
   /** Records a failure after which the run continues. Each is a warning, and the first is also the run's error. */
   recordFailure(error: KlosetStoreError): void {
     this.warnings.add(error.message);
-    this.stopped ??= error;
+    this.reportedError ??= error;
   }
 
   addRecordNeeds(snapshot: string, needs: readonly NeededObject[]): void {
@@ -102,11 +102,11 @@ export class PruneRun {
       needs,
       this.replacements,
     );
-    this.needs.add(snapshot, [...effectiveNeeds, ...replacedOriginals]);
+    this.needs.addAndFindSizeConflicts(snapshot, [...effectiveNeeds, ...replacedOriginals]);
   }
 
   /**
-   * Writes a deletion list, which signals that deletions are starting. They must finish within `settledMs`,
+   * Writes a deletion list, which signals that deletions are starting. They must finish within `deletionWindowMs`,
    * because other operations wait only that long.
    */
   async announceDeletions(objects: readonly NeededObject[]): Promise<void> {
@@ -117,7 +117,7 @@ export class PruneRun {
   }
 
   /** Runs a step that writes to the store. @returns false if the step ended early because the store is full */
-  async tryWriting(step: () => Promise<void>): Promise<boolean> {
+  async runUntilStoreFull(step: () => Promise<void>): Promise<boolean> {
     try {
       await step();
       return true;
@@ -130,11 +130,11 @@ export class PruneRun {
 
   /** @param announcedAt Default: when this run last wrote an announcement */
   async isAnnouncementFresh(announcedAt = this.#announcedAt): Promise<boolean> {
-    const { settledMs, freshMs } = getDeletionTimings(this.cluster.store);
-    return this.isYoungerThan(announcedAt, settledMs - 2 * freshMs);
+    const { deletionWindowMs, maxListingAgeMs } = getDeletionTimings(this.cluster.store);
+    return this.isWithinMaxAgeOrDryRun(announcedAt, deletionWindowMs - 2 * maxListingAgeMs);
   }
 
-  async isYoungerThan(since: Date, maxAgeMs: number): Promise<boolean> {
+  async isWithinMaxAgeOrDryRun(since: Date, maxAgeMs: number): Promise<boolean> {
     return this.options.dryRun || +(await readStoreClock(this.cluster.store)) - +since <= maxAgeMs;
   }
 }

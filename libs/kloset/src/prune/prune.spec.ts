@@ -13,7 +13,7 @@ import { type KeyRing } from '../keys/key-ring.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { clusterByName, type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { rotateKeys } from '../key-management/key-rotation.ts';
-import { putMarker } from '../markers/markers.ts';
+import { putMarkerUnlessValidExists } from '../markers/markers.ts';
 import { readDamagedDigests, putDamageNote } from '../damage/damage-notes.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
 import { unforget } from '../retention/pin-or-forget-one.ts';
@@ -41,7 +41,9 @@ async function backUp(kept?: SnapshotParts): Promise<SnapshotParts> {
   return putSnapshot(test, { cluster: 'prod', chunks, time: clock.now, kept });
 }
 const forget = (...parts: readonly SnapshotParts[]): Promise<unknown> =>
-  Promise.all(parts.map(({ summary }) => putMarker(cluster, 'forgotten', summary.id, {}, clock.now)));
+  Promise.all(
+    parts.map(({ summary }) => putMarkerUnlessValidExists(cluster, 'forgotten', summary.id, {}, clock.now)),
+  );
 const advanceHours = (hours: number): void => {
   clock.now = new Date(clock.now.getTime() + hours * HOUR);
 };
@@ -124,7 +126,7 @@ describe('prune', () => {
   it('keeps the newest, the newest verified and pinned snapshots even if they are forgotten', async () => {
     const [old, pinned, newest] = [await backUp(), await backUp(), await backUp()];
     await forget(old, pinned, newest);
-    await putMarker(cluster, 'pinned', pinned.summary.id, {}, clock.now);
+    await putMarkerUnlessValidExists(cluster, 'pinned', pinned.summary.id, {}, clock.now);
     const { removed, kept } = await run();
     expect(removed).toEqual([old.summary.id]);
     expect(new Map(kept.map(({ snapshot, reasons }) => [snapshot, reasons]))).toEqual(
@@ -159,7 +161,13 @@ describe('prune', () => {
       removed: [],
       stopped: { code: 'key.ended', message: expect.stringContaining(first.summary.id) as string },
     });
-    await putMarker({ ...cluster, ring: keeper }, 'forgotten', first.summary.id, {}, clock.now);
+    await putMarkerUnlessValidExists(
+      { ...cluster, ring: keeper },
+      'forgotten',
+      first.summary.id,
+      {},
+      clock.now,
+    );
     expect(await prunedWith(keeper)).toMatchObject({ removed: [first.summary.id], stopped: undefined });
   });
 
@@ -236,7 +244,7 @@ describe('prune', () => {
     advanceHours(30);
     await forget(old);
     await test.storage.delete(chunkName(cluster.id, damaged.sections[0]!.digest));
-    await putMarker(cluster, 'incomplete', damaged.summary.id, {}, clock.now);
+    await putMarkerUnlessValidExists(cluster, 'incomplete', damaged.summary.id, {}, clock.now);
     expect(await run()).toMatchObject({ stopped: undefined, removed: [old.summary.id] });
   });
 

@@ -40,7 +40,7 @@ const CLUSTER_CONCURRENCY = 4;
 export async function prune(store: Store, ring: KeyRing, options: PruneOptions = {}): Promise<PruneReport> {
   const { dryRun = false, keepChangeLogMs, massDeletion, signal, now = () => new Date() } = options;
   // This throws before anything is read if the ring has no maintenance key.
-  ring.keeperKey(ring.epoch);
+  ring.maintenancePrivateKey(ring.epoch);
   const clusters = await selectClusters(store, ring, options.cluster);
   const clustersWithChangeLog = await listClustersWithChangeLog(store);
   let storeFullProbe: Promise<boolean> | undefined;
@@ -50,7 +50,7 @@ export async function prune(store: Store, ring: KeyRing, options: PruneOptions =
       const hasChangeLog = clustersWithChangeLog?.has(cluster.id) ?? true;
       return pruneCluster(cluster, {
         dryRun,
-        rejectsChunks: () => (storeFullProbe ??= isStoreTooFullForChunk(store, signal)),
+        isStoreTooFullForChunk: () => (storeFullProbe ??= isStoreTooFullForChunk(store, signal)),
         hasChangeLog,
         keepChangeLogMs,
         massDeletion,

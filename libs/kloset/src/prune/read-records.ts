@@ -7,20 +7,22 @@ import { readActiveReplacements } from '../damage/replaced-object-markers.ts';
 import { type ReadSummary } from '../snapshots/summary-cache.ts';
 import { readObjectsNeededByAnyVersion } from '../locks/list-needed-objects.ts';
 import { type History, readSnapshotHistory } from '../retention/snapshot-history.ts';
-import { listDeletionLists } from '../pending-deletion/deletion-lists.ts';
+import { listDeletionListTimes } from '../pending-deletion/deletion-lists.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { unreadableRecordError } from './prune-errors.ts';
 import { type PruneRun } from './prune-run.ts';
 
 /** Reads every record once. Its needed objects are protected even if its summary cannot be decrypted. */
-export async function loadHistoryAndNeededObjects(run: PruneRun, folder: PruneListing): Promise<History> {
+export async function loadHistoryAndNeededObjects(run: PruneRun, listing: PruneListing): Promise<History> {
   const { signal } = run.options;
   const { store, id: cluster } = run.cluster;
-  run.replacements = await readActiveReplacements(run.cluster, folder.markers.replaced, { orFrozen: true });
+  run.replacements = await readActiveReplacements(run.cluster, listing.markers.replaced, {
+    treatFrozenAsLost: true,
+  });
   const recordUnreadable = (name: string, error: Error): void => {
     if (error instanceof KlosetStoreError && error.code === 'key.ended') {
       const { id } = parseObjectName(name);
-      if (folder.record.has(id)) run.forgottenWithRetiredKey.add(id);
+      if (listing.record.has(id)) run.forgottenWithRetiredKey.add(id);
       return;
     }
     run.warnings.add(`${name} is ignored: ${error.message}`);
@@ -34,7 +36,7 @@ export async function loadHistoryAndNeededObjects(run: PruneRun, folder: PruneLi
       return { summary: decryptRecordSummary(run.cluster, id, record), epoch: record.epoch };
     });
   };
-  const history = await readSnapshotHistory(run.cluster, folder, readRecordSummary, recordUnreadable);
+  const history = await readSnapshotHistory(run.cluster, listing, readRecordSummary, recordUnreadable);
   // In a versioned bucket, a record that something else deleted can be undeleted, so its objects must be
   // kept.
   const deletedObjects = (await store.storage.versions?.removed?.(clusterPrefix(cluster), { signal })) ?? [];
@@ -57,16 +59,16 @@ export async function loadHistoryAndNeededObjects(run: PruneRun, folder: PruneLi
  */
 export async function requireNeededObjectsPresent(
   run: PruneRun,
-  folder: PruneListing,
+  listing: PruneListing,
   { incomplete }: History,
 ): Promise<void> {
-  const unreadableRecordIds = folder.snapshots.filter(
-    (id) => !run.records.has(id) && !run.removed.includes(id),
+  const unreadableRecordIds = listing.snapshots.filter(
+    (id) => !run.records.has(id) && !run.deletedSnapshotIds.includes(id),
   );
   await requireUnreadableRecordsGone(run, unreadableRecordIds);
-  run.isNeeded = run.needs.usedBy(run.records);
-  const isNeededByCompleteSnapshot = run.needs.usedBy(
-    [...run.records].filter((id) => !incomplete.has(id) && folder.record.has(id)),
+  run.isNeeded = run.needs.createIsNeededPredicate(run.records);
+  const isNeededByCompleteSnapshot = run.needs.createIsNeededPredicate(
+    [...run.records].filter((id) => !incomplete.has(id) && listing.record.has(id)),
   );
   const hasMissingObjects = (existing: PruneListing): boolean =>
     run.needs.all.some(
@@ -76,7 +78,7 @@ export async function requireNeededObjectsPresent(
         isNeededByCompleteSnapshot(kind, digest),
     );
   // List twice. If a backup commits during a listing, it may show the record but not all of its objects.
-  if (!hasMissingObjects(folder) || !hasMissingObjects(await listForPrune(run.cluster, run.options.signal)))
+  if (!hasMissingObjects(listing) || !hasMissingObjects(await listForPrune(run.cluster, run.options.signal)))
     return;
   throw new KlosetStoreError('prune.incomplete', 'objects that snapshots need are missing from the store', {
     advice:
@@ -119,6 +121,6 @@ export async function refreshRecordsAndLists(run: PruneRun): Promise<void> {
       await requireUnreadableRecordsGone(run, [id]);
     }
   }
-  run.isNeeded = run.needs.usedBy(run.records);
-  await run.lists.refresh(await listDeletionLists(run.cluster, signal));
+  run.isNeeded = run.needs.createIsNeededPredicate(run.records);
+  await run.deletionLists.refresh(await listDeletionListTimes(run.cluster, signal));
 }

@@ -6,7 +6,7 @@ import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { type Cluster, clusterByName, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { chunkName, newTimestampedId, snapshotRecordName } from '../format/object-names.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
-import { putMarker } from '../markers/markers.ts';
+import { putMarkerUnlessValidExists } from '../markers/markers.ts';
 import { getDeletionTimings, type Store } from '../store/store.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
 import { prune } from './prune.ts';
@@ -41,7 +41,8 @@ function backUp(main: number, datedAheadMs = 0): Promise<SnapshotParts> {
   return putSnapshot(test, { cluster: 'prod', chunks, time: new Date(+clock.now + datedAheadMs) });
 }
 
-const forgetOld = (): Promise<unknown> => putMarker(cluster, 'forgotten', old.summary.id, {}, clock.now);
+const forgetOld = (): Promise<unknown> =>
+  putMarkerUnlessValidExists(cluster, 'forgotten', old.summary.id, {}, clock.now);
 
 /** Prunes through a storage in which `faults` replace the real methods. */
 async function runPrune(faults: Partial<Storage> = {}, pace?: Store['pace']): Promise<PrunedCluster> {
@@ -122,7 +123,7 @@ describe('prune on a faulty storage', () => {
       },
     };
     await forgetOld();
-    expect(await runPrune(hanging, { ...getDeletionTimings({}), freshMs: 20 })).toMatchObject({
+    expect(await runPrune(hanging, { ...getDeletionTimings({}), maxListingAgeMs: 20 })).toMatchObject({
       removed: [],
       warnings: [expect.stringContaining(`${oldRecord} could not be removed in time`)],
     });

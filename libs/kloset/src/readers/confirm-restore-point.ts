@@ -45,9 +45,9 @@ export async function chooseAndConfirmRestorePoint<Point extends ChosenPoint>(
 ): Promise<Point> {
   const memo = store.memo!;
   for (;;) {
-    const corruptCount = memo.corruptDigests.size;
+    const initialCorruptCount = memo.corruptDigests.size;
     const mayHaveCorruptRollUp = (): boolean =>
-      memo.hasSeenRecentSegments && memo.corruptDigests.size > corruptCount;
+      memo.hasSeenRecentSegments && memo.corruptDigests.size > initialCorruptCount;
     try {
       const point = await choose();
       const isConfirmed = await verifyIndexesForRestorePoint(memo, point, time, signal);
@@ -55,10 +55,10 @@ export async function chooseAndConfirmRestorePoint<Point extends ChosenPoint>(
       if (isConfirmed) continue;
     } catch (error) {
       if (signal?.aborted === true || isStorageError(error)) throw error;
-      if (memo.claims.size === 0 && !mayHaveCorruptRollUp()) throw error;
+      if (memo.unverifiedIndexEntries.size === 0 && !mayHaveCorruptRollUp()) throw error;
     }
     memo.usesIndexes = false;
-    memo.claims.clear();
+    memo.unverifiedIndexEntries.clear();
   }
 }
 
@@ -68,24 +68,26 @@ async function verifyIndexesForRestorePoint(
   time: Date | 'now' | undefined,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
-  const base = await ignoreObjectError(readSummary(cluster, snapshot), signal);
-  if (base === undefined) return memo.claims.size === 0;
-  const timesMs = [Date.parse(base.time), +parseIdTime(snapshot)];
+  const baseSnapshot = await ignoreObjectError(readSummary(cluster, snapshot), signal);
+  if (baseSnapshot === undefined) return memo.unverifiedIndexEntries.size === 0;
+  const timesMs = [Date.parse(baseSnapshot.time), +parseIdTime(snapshot)];
   if (time !== undefined) timesMs.push(time === 'now' ? Infinity : +time);
-  if (revision !== undefined && revision < base.revision) {
-    const startTime = new Date(Math.max(1, Date.parse(base.time) - LEASE_LOOKBACK_MS));
+  if (revision !== undefined && revision < baseSnapshot.revision) {
+    const startTime = new Date(Math.max(1, Date.parse(baseSnapshot.time) - LEASE_LOOKBACK_MS));
     await readSegmentOutlines(cluster, startTime, signal);
     timesMs.push(+startTime);
   }
-  if (revision !== undefined && revision > base.revision) {
-    const { replayed, withHashes } = findNeededSegments(
-      base,
+  if (revision !== undefined && revision > baseSnapshot.revision) {
+    const { replayedSegments, segmentsWithHashes } = findNeededSegments(
+      baseSnapshot,
       revision,
-      await readSegmentsAfterSnapshot(cluster, base, signal),
+      await readSegmentsAfterSnapshot(cluster, baseSnapshot, signal),
     );
     // The replay needs these objects anyway, so one request per object serves both the verification and the replay.
-    if (memo.claims.size > 0 || memo.hasSeenRecentSegments) await prefetchSegments(cluster, replayed, signal);
-    for (const { rows } of [...replayed, ...withHashes]) timesMs.push(+parseIdTime(rows.object));
+    if (memo.unverifiedIndexEntries.size > 0 || memo.hasSeenRecentSegments)
+      await prefetchSegments(cluster, replayedSegments, signal);
+    for (const { rows } of [...replayedSegments, ...segmentsWithHashes])
+      timesMs.push(+parseIdTime(rows.object));
   }
   const fromMs = timesMs.reduce((a, b) => Math.min(a, b)) - SKEW_MS;
   const untilMs = timesMs.reduce((a, b) => Math.max(a, b)) + SKEW_MS;
@@ -101,15 +103,18 @@ function findNeededSegments(
   base: SnapshotSummary,
   revision: number,
   segments: readonly SegmentOutline[],
-): { readonly replayed: readonly SegmentOutline[]; readonly withHashes: readonly SegmentOutline[] } {
+): {
+  readonly replayedSegments: readonly SegmentOutline[];
+  readonly segmentsWithHashes: readonly SegmentOutline[];
+} {
   const laterHashRevisions = segments
     .flatMap(({ hashes = [] }) => hashes.map((hash) => hash.revision))
     .filter((each) => each > revision);
   const endRevision =
     laterHashRevisions.length === 0 ? revision : laterHashRevisions.reduce((a, b) => Math.min(a, b));
   return {
-    replayed: planReplay(base, endRevision, segments).segments,
-    withHashes: segments.filter(({ hashes }) =>
+    replayedSegments: planReplay(base, endRevision, segments).segments,
+    segmentsWithHashes: segments.filter(({ hashes }) =>
       hashes?.some((hash) => base.revision < hash.revision && hash.revision <= endRevision),
     ),
   };
@@ -121,21 +126,25 @@ async function prefetchSegments(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   let bytes = 0;
-  const fittingSegments = segments.filter(
+  const segmentsWithinBudget = segments.filter(
     ({ rows }) =>
       !isMergedObjectId(rows.object) && (bytes += rows.offset + rows.size) <= MAX_HELD_OBJECT_BYTES,
   );
-  await mapConcurrently(fittingSegments, READS_AT_ONCE, (segment) =>
+  await mapConcurrently(segmentsWithinBudget, READS_AT_ONCE, (segment) =>
     readSegmentChunkIfIntact(cluster, segment, signal),
   );
 }
 
 async function verifyIndexEntries(
-  { claims }: ReadMemo,
+  { unverifiedIndexEntries }: ReadMemo,
   isNeeded: (name: string, timeMs: number) => boolean,
 ): Promise<boolean> {
-  const neededClaims = [...claims].filter(([name, { timeMs }]) => isNeeded(name, timeMs));
-  const verdicts = await mapConcurrently(neededClaims, READS_AT_ONCE, ([, claim]) => claim.isTrue());
-  for (const [name] of neededClaims) claims.delete(name);
+  const indexEntriesToVerify = [...unverifiedIndexEntries].filter(([name, { timeMs }]) =>
+    isNeeded(name, timeMs),
+  );
+  const verdicts = await mapConcurrently(indexEntriesToVerify, READS_AT_ONCE, ([, claim]) =>
+    claim.matchesStoredObject(),
+  );
+  for (const [name] of indexEntriesToVerify) unverifiedIndexEntries.delete(name);
   return verdicts.every(Boolean);
 }

@@ -8,7 +8,7 @@ import {
   parseObjectName,
   snapshotRecordName,
   parseIdTime,
-  timestampPrefix,
+  getIdMillisecondPrefix,
 } from '../format/object-names.ts';
 
 /**
@@ -34,7 +34,7 @@ export async function countDeletedNewerBackups(
     const listedObjects = await listSegmentObjects(cluster, { sinceMs: +parseIdTime(snapshot), signal });
     const endMs = +parseIdTime(listedObjects.findLast(({ id }) => !isRecentSegmentId(id))?.id ?? snapshot);
     const prefix = changeLogObjectName(cluster.id, RECENT_FOLDER);
-    const firstSeries = timestampPrefix(newTimestampedId(new Date(endMs - SERIES_MS)));
+    const firstSeries = getIdMillisecondPrefix(newTimestampedId(new Date(endMs - SERIES_MS)));
     const deletedObjects = await listDeleted(prefix, prefix + firstSeries);
     return deletedObjects
       .map(parseObjectName)

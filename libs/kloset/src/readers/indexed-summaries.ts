@@ -9,7 +9,7 @@ import { ignoreObjectError, KlosetStoreError } from '../errors.ts';
 import { snapshotRecordName, parseIdTime } from '../format/object-names.ts';
 
 import { decryptSummary } from '../objects/snapshot-record.ts';
-import { readOnce, type SummaryWithEpoch } from '../store/read-memo.ts';
+import { readThroughMemo, type SummaryWithEpoch } from '../store/read-memo.ts';
 
 /** This many of the newest records are always read, because damage to them leads to warnings. */
 const NEWEST_RECORDS_READ = 4;
@@ -28,7 +28,7 @@ export async function readIndexedSummaries(
 ): Promise<ReadonlyMap<string, SummaryWithEpoch>> {
   const { memo } = cluster.store;
   if (memo?.usesIndexes !== true || ids.length <= MAX_RECORDS_READ) return new Map();
-  return readOnce(cluster.store, `indexed summaries ${cluster.id}`, async () => {
+  return readThroughMemo(cluster.store, `indexed summaries ${cluster.id}`, async () => {
     const olderIds = new Set(ids.slice(0, -NEWEST_RECORDS_READ));
     const summariesById = new Map<string, SummaryWithEpoch>();
     const indexedSnapshots = (await readIndexesSince(cluster, 0, undefined)).flatMap(
@@ -42,7 +42,10 @@ export async function readIndexedSummaries(
         const matchesStoredRecord = async (): Promise<boolean> =>
           isDeepStrictEqual(claimedSummary, await ignoreObjectError(readSummaryAndEpoch(cluster, id)));
         summariesById.set(id, claimedSummary);
-        memo.claims.set(name, { timeMs: +parseIdTime(id), isTrue: matchesStoredRecord });
+        memo.unverifiedIndexEntries.set(name, {
+          timeMs: +parseIdTime(id),
+          matchesStoredObject: matchesStoredRecord,
+        });
       } catch (error) {
         // Skip an indexed summary that cannot be used. The caller reads the snapshot's record instead.
         if (!(error instanceof KlosetStoreError)) throw error;

@@ -36,11 +36,13 @@ export function withRestoreMemo(store: Store): Store {
  * then contradict the objects that they describe.
  */
 async function mayHaveCorruptChangeLog(cluster: Cluster, signal: AbortSignal | undefined): Promise<boolean> {
-  const reports = await listIds(cluster.store, markerName(cluster.id, 'report', ''), signal);
-  const { found = [], problems = 0 } =
-    (await readLastCheckReport(cluster, reports.slice(-MAX_REPORTS_READ))) ?? {};
+  const reportIds = await listIds(cluster.store, markerName(cluster.id, 'report', ''), signal);
+  const { found: listedProblems = [], problems: problemCount = 0 } =
+    (await readLastCheckReport(cluster, reportIds.slice(-MAX_REPORTS_READ))) ?? {};
   return (
-    problems > found.length ||
-    found.some(({ object, problem }) => object.startsWith(CHANGE_LOG_PREFIX) && problem !== 'missing')
+    problemCount > listedProblems.length ||
+    listedProblems.some(
+      ({ object, problem }) => object.startsWith(CHANGE_LOG_PREFIX) && problem !== 'missing',
+    )
   );
 }

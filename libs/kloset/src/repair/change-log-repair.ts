@@ -1,6 +1,6 @@
 /* Repairs the holes of a change log from another store, and records those that no store can fill. */
 import { findClusterHoles, type RevisionSpan } from '../change-log/change-log-holes.ts';
-import { joinSegments } from '../change-log/joined-segments.ts';
+import { buildMergedObject } from '../change-log/joined-segments.ts';
 import { NO_ROWS, putSegment, SEGMENT_BYTES, splitSegmentObject } from '../change-log/segment.ts';
 import { readSegmentOutlines, type SegmentOutline } from '../change-log/segment-header-summaries.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
@@ -30,7 +30,7 @@ import { isIndexId } from '../format/change-log-names.ts';
  */
 export async function planHoleRepairs(
   cluster: Cluster,
-  { from, signal }: RepairOptions,
+  { from: otherStore, signal }: RepairOptions,
   hasOtherSteps: boolean,
 ): Promise<RepairStep[]> {
   const segments = hasOtherSteps ? [] : await readSegmentOutlines(cluster, new Date(0), signal);
@@ -43,29 +43,37 @@ export async function planHoleRepairs(
     segments,
     snapshots.map(({ summary }) => summary),
   );
-  const source = from && { ...cluster, store: { ...from, cache: undefined } };
+  const otherStoreCluster = otherStore && { ...cluster, store: { ...otherStore, cache: undefined } };
   const otherStoreSegments =
-    source && holes.length > 0 ? await readSegmentOutlines(source, new Date(0), signal) : [];
+    otherStoreCluster && holes.length > 0
+      ? await readSegmentOutlines(otherStoreCluster, new Date(0), signal)
+      : [];
   const steps = new Map<string, RepairStep>();
-  for (const { after, to, next, isAcknowledged } of holes) {
+  for (const { after, to, next: segmentAfterHole, isAcknowledged } of holes) {
     const segmentsInGap = otherStoreSegments.filter(
       (each) =>
-        each.etcdCluster === next.etcdCluster &&
-        each.timeline === next.timeline &&
+        each.etcdCluster === segmentAfterHole.etcdCluster &&
+        each.timeline === segmentAfterHole.timeline &&
         each.after < to &&
         each.to > Math.max(after, each.after),
     );
-    const previousCount = steps.size;
+    const previousStepCount = steps.size;
     for (const id of new Set(segmentsInGap.map(({ rows }) => rows.object))) {
       const object = changeLogObjectName(cluster.id, id);
       if ((await cluster.store.storage.stat(object, { signal })) !== undefined) continue;
-      const copy = await findIntactCopy(cluster, object, SEGMENT_BYTES.most, true, from, signal);
+      const copy = await findIntactCopy(cluster, object, SEGMENT_BYTES.most, true, otherStore, signal);
       if (typeof copy === 'object')
         steps.set(object, { cluster, object, do: 'put back', from: copy.place, size: SEGMENT_BYTES.most });
     }
-    const object = changeLogObjectName(cluster.id, next.previous ?? next.id);
-    if (steps.size === previousCount && !isAcknowledged)
-      steps.set(object, { cluster, object, do: 'mark lost', revisions: { after, to }, next });
+    const object = changeLogObjectName(cluster.id, segmentAfterHole.previous ?? segmentAfterHole.id);
+    if (steps.size === previousStepCount && !isAcknowledged)
+      steps.set(object, {
+        cluster,
+        object,
+        do: 'mark lost',
+        revisions: { after, to },
+        next: segmentAfterHole,
+      });
   }
   return [...steps.values()];
 }
@@ -93,11 +101,12 @@ export async function putChangeLogCopy(
   cluster: Cluster,
   name: string,
   bytes: Buffer,
-  from: Store | undefined,
+  otherStore: Store | undefined,
 ): Promise<void> {
   const { id } = parseObjectName(name);
   const epoch = decodeHeader(getObjectMagic(id), bytes, name);
-  const arrivedAt = epoch === cluster.ring.epoch ? undefined : (await from?.storage.stat(name))?.modified;
+  const arrivedAt =
+    epoch === cluster.ring.epoch ? undefined : (await otherStore?.storage.stat(name))?.modified;
   if (arrivedAt === undefined || isIndexId(id)) {
     await putObject(cluster.store, name, bytes);
     return;
@@ -105,9 +114,15 @@ export async function putChangeLogCopy(
   if (isMergedObjectId(id))
     return rejoinIntactSegmentsFromBytes(cluster, { id, modified: arrivedAt }, bytes, undefined);
   if (arrivedAfterEpochEnd(cluster.ring, epoch, arrivedAt)) return;
-  const { head, chunkAt } = splitSegmentObject(bytes, name);
-  const joinedSegments = joinSegments(cluster, [
-    { id: getSegmentId(id), arrived: arrivedAt, epoch, head, chunk: bytes.subarray(chunkAt, -TRAILER_BYTES) },
+  const { head, chunkAt: chunkOffset } = splitSegmentObject(bytes, name);
+  const joinedObject = buildMergedObject(cluster, [
+    {
+      id: getSegmentId(id),
+      arrived: arrivedAt,
+      epoch,
+      head,
+      chunk: bytes.subarray(chunkOffset, -TRAILER_BYTES),
+    },
   ]);
-  await putObject(cluster.store, changeLogObjectName(cluster.id, joinedSegments.id), joinedSegments.parts);
+  await putObject(cluster.store, changeLogObjectName(cluster.id, joinedObject.id), joinedObject.parts);
 }

@@ -12,11 +12,11 @@ export interface Uses {
   /** Bytes of each damaged object. */
   readonly sizes: ReadonlyMap<string, number>;
   /** For each damaged table, what the snapshot maps record about each of its sections. */
-  readonly claims: ReadonlyMap<string, ReadonlyMap<number, Claim>>;
+  readonly sectionsByTable: ReadonlyMap<string, ReadonlyMap<number, Claim>>;
   /** The damaged tables that belong to opaque snapshots. */
   readonly opaque: ReadonlySet<string>;
   /** The table section that describes each damaged chunk. */
-  readonly places: ReadonlyMap<string, { readonly table: string; readonly section: number }>;
+  readonly locationsByChunk: ReadonlyMap<string, { readonly table: string; readonly section: number }>;
 }
 
 export type ReadContent = (snapshot: string) => Promise<SnapshotContent | undefined>;
@@ -28,7 +28,7 @@ export async function collectObjectReferences(
 ): Promise<Uses> {
   const requestedDigests = new Set(objects);
   const sizes = new Map<string, number>();
-  const claims = new Map<string, Map<number, Claim>>();
+  const sectionsByTable = new Map<string, Map<number, Claim>>();
   const opaqueTableDigests = new Set<string>();
   const locationsByChunk = new Map<string, { table: string; section: number }>();
   for (const snapshot of snapshots) {
@@ -36,16 +36,16 @@ export async function collectObjectReferences(
     if (content === undefined) continue;
     for (const { digest, size } of content.record.needs)
       if (requestedDigests.has(digest)) sizes.set(digest, size);
-    for (const { table, live: _, ...claim } of content.map.rowChunks) {
-      if (requestedDigests.has(claim.digest))
-        locationsByChunk.set(claim.digest, { table, section: claim.section });
+    for (const { table, live: _, ...chunkEntry } of content.map.rowChunks) {
+      if (requestedDigests.has(chunkEntry.digest))
+        locationsByChunk.set(chunkEntry.digest, { table, section: chunkEntry.section });
       if (!requestedDigests.has(table)) continue;
-      const tableClaims = claims.get(table) ?? new Map<number, Claim>();
-      claims.set(table, tableClaims.set(claim.section, claim));
+      const chunkEntriesBySection = sectionsByTable.get(table) ?? new Map<number, Claim>();
+      sectionsByTable.set(table, chunkEntriesBySection.set(chunkEntry.section, chunkEntry));
       if (content.summary.encoding === 'opaque') opaqueTableDigests.add(table);
     }
   }
-  return { sizes, claims, opaque: opaqueTableDigests, places: locationsByChunk };
+  return { sizes, sectionsByTable, opaque: opaqueTableDigests, locationsByChunk };
 }
 
 /**

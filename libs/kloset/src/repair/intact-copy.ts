@@ -66,7 +66,7 @@ export async function findIntactCopy(
   name: string,
   maxBytes: number,
   isMissing: boolean,
-  from: Store | undefined,
+  otherStore: Store | undefined,
   signal: AbortSignal | undefined,
 ): Promise<IntactCopy | 'frozen' | undefined> {
   const { store } = cluster;
@@ -75,9 +75,9 @@ export async function findIntactCopy(
     return bytes;
   };
   let isFrozen = false;
-  if (from !== undefined) {
+  if (otherStore !== undefined) {
     try {
-      const source = { storage: from.storage, onRecovered: () => undefined };
+      const source = { storage: otherStore.storage, onRecovered: () => undefined };
       return { bytes: await readObject(source, name, maxBytes, verifyBytes, signal), place: 'other store' };
     } catch (error) {
       if (!isObjectError(error)) throw error;

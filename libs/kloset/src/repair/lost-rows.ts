@@ -14,7 +14,7 @@ import { type Loss, measureLoss } from '../damage/snapshot-losses.ts';
 /** Finds the rows of lost chunks in other chunks. */
 interface RowFinder {
   /** @param section the table section of an intact chunk */
-  scan(section: TableSection): void;
+  matchLostRows(section: TableSection): void;
   readonly rebuilds: ReadonlyMap<string, ChunkRebuild>;
 }
 
@@ -24,7 +24,7 @@ interface RowFinder {
  *
  * @param lostSections the table sections of the lost chunks
  */
-export function createRowFinder(lostSections: readonly TableSection[]): RowFinder {
+export function createLostRowFinder(lostSections: readonly TableSection[]): RowFinder {
   const missingRows = new Map<
     string,
     { rebuild: ChunkRebuild & { rows: RowPlaces; found: number }; row: number }[]
@@ -48,14 +48,14 @@ export function createRowFinder(lostSections: readonly TableSection[]): RowFinde
   }
   return {
     rebuilds,
-    scan(section) {
+    matchLostRows(section) {
       if (section.firstMain > lastRevision || rebuilds.has(section.digest)) return;
       const columns = decodeColumns(section);
       if (columns.count === 0 || columns.main[columns.count - 1]! < firstRevision) return;
-      for (let offset = 0; offset < columns.count; offset++) {
-        for (const { rebuild, row } of missingRows.get(buildRowIdentity(columns, offset)) ?? []) {
+      for (let sourceRow = 0; sourceRow < columns.count; sourceRow++) {
+        for (const { rebuild, row } of missingRows.get(buildRowIdentity(columns, sourceRow)) ?? []) {
           if (rebuild.rows[row] !== undefined) continue;
-          rebuild.rows[row] = { chunk: section.digest, row: offset };
+          rebuild.rows[row] = { chunk: section.digest, row: sourceRow };
           rebuild.held[row >>> 3]! |= 1 << (row & 7);
           rebuild.found++;
         }
@@ -141,7 +141,7 @@ async function tryReadUserKeys(
     );
     if (chunk.kind !== 'rows') return [];
     // The index section is authenticated, so it is correct if it decrypts.
-    const rows = decodeRowsPayload(chunk.index(), undefined);
+    const rows = decodeRowsPayload(chunk.decryptIndex(), undefined);
     return Array.from({ length: rows.count }, (_, row) => rows.userKey(row));
   } catch (error) {
     if (!isObjectError(error)) throw error;

@@ -28,7 +28,7 @@ import {
   computeLossAfterRepair,
   type LostChunks,
   createLostKeyReader,
-  createRowFinder,
+  createLostRowFinder,
 } from './lost-rows.ts';
 import {
   collectObjectReferences,
@@ -63,12 +63,12 @@ export async function planRepair(
   ring: KeyRing,
   options: RepairOptions = {},
 ): Promise<RepairPlan> {
-  const { from, signal } = options;
+  const { from: otherStore, signal } = options;
   if (ring.role !== 'owner') throw needsOwnerError(ring.role);
-  if (from !== undefined && from.id !== store.id) {
+  if (otherStore !== undefined && otherStore.id !== store.id) {
     throw new KlosetStoreError(
       'key.wrong-store',
-      `${from.storage.url} is store ${from.id}, not ${store.id}: its objects cannot be decrypted with this store's keys`,
+      `${otherStore.storage.url} is store ${otherStore.id}, not ${store.id}: its objects cannot be decrypted with this store's keys`,
       {
         advice:
           'Use a store that was created with --copy-keys-from this one, or that `copy` fills with its objects.',
@@ -107,13 +107,13 @@ export async function planRepair(
       ),
       options,
     );
-    const repairsSegments = clusterPlan.steps.some(
+    const hasChangeLogRepairs = clusterPlan.steps.some(
       ({ object }) => parseObjectName(object).kind === 'followed',
     );
-    steps.push(...clusterPlan.steps, ...(await planHoleRepairs(cluster, options, repairsSegments)));
-    unrepairedDamage.push(...clusterPlan.left);
+    steps.push(...clusterPlan.steps, ...(await planHoleRepairs(cluster, options, hasChangeLogRepairs)));
+    unrepairedDamage.push(...clusterPlan.unrepairedDamage);
     // Keep the damage notes if any object was frozen, because it could not be verified.
-    if (frozen.objects === 0) notes.push({ cluster, damaged: clusterPlan.damaged });
+    if (frozen.objects === 0) notes.push({ cluster, damaged: clusterPlan.stillDamagedDigests });
   }
   // Mark losses before writing partial replacements, so that an interrupted repair never leaves a snapshot
   // that only seems complete.
@@ -145,11 +145,11 @@ interface RepairPlanner {
   readonly options: RepairOptions;
   readonly listing: ClusterListing;
   readonly steps: RepairStep[];
-  readonly left: UnrepairedDamage[];
+  readonly unrepairedDamage: UnrepairedDamage[];
   /** The digests of chunks and tables that remain damaged or missing after the repair. */
-  readonly damaged: Set<string>;
+  readonly stillDamagedDigests: Set<string>;
   /** The damaged objects that may yet become readable. The markers of their snapshots are left unchanged. */
-  readonly undecided: Set<string>;
+  readonly maybeReadableDigests: Set<string>;
 }
 
 async function planClusterRepair(
@@ -163,9 +163,9 @@ async function planClusterRepair(
     options,
     listing,
     steps: [],
-    left: [],
-    damaged: new Set(),
-    undecided: new Set(),
+    unrepairedDamage: [],
+    stillDamagedDigests: new Set(),
+    maybeReadableDigests: new Set(),
   };
   const replacements = await readActiveReplacements(cluster, listing.markers.replaced);
   // Try to improve on partial replacements. With another store, also try to restore the originals that have complete
@@ -178,8 +178,9 @@ async function planClusterRepair(
   if (problems.length + listing.markers.incomplete.length + replacements.size === 0) return planner;
   const neededObjectProblems: CheckProblem[] = [];
   for (const problem of problems) {
-    const isNeeded = problem.neededBy.length > 0 && (problem.kind === 'chunk' || problem.kind === 'table');
-    if (isNeeded) neededObjectProblems.push(problem);
+    const isNeededChunkOrTable =
+      problem.neededBy.length > 0 && (problem.kind === 'chunk' || problem.kind === 'table');
+    if (isNeededChunkOrTable) neededObjectProblems.push(problem);
     else await planStandaloneObjectRepair(planner, problem);
   }
   neededObjectProblems.push(
@@ -214,7 +215,7 @@ async function planClusterRepair(
     const { id: digest } = parseObjectName(problem.object);
     const size = objectReferences.sizes.get(digest);
     if (size !== undefined && (await tryPlanRestoreFromCopy(planner, problem, size))) continue;
-    planner.damaged.add(digest);
+    planner.stillDamagedDigests.add(digest);
     // Skip an object that has a complete replacement, or is an unneeded part of a partial replacement.
     if (
       fullReplacements.has(digest) ||
@@ -223,8 +224,8 @@ async function planClusterRepair(
       continue;
     // Without a readable record, the expected content is unknown.
     if (size === undefined || !isPermanentlyLost(problem)) {
-      planner.left.push({ object: problem.object, why: problem.message });
-      planner.undecided.add(digest);
+      planner.unrepairedDamage.push({ object: problem.object, why: problem.message });
+      planner.maybeReadableDigests.add(digest);
     } else (problem.kind === 'chunk' ? lostChunks : lostTables).add(digest);
   }
   const rebuilds = findRowsAlreadyRecovered(planner, partialReplacements, lostChunks);
@@ -248,14 +249,14 @@ async function planClusterRepair(
     { lostChunks, rebuilds },
     incompleteMarkers,
   );
-  const listTableSections = (table: string): Claim[] =>
-    [...(objectReferences.claims.get(table)?.values() ?? [])].filter(
+  const listSectionsOfSurvivingChunks = (table: string): Claim[] =>
+    [...(objectReferences.sectionsByTable.get(table)?.values() ?? [])].filter(
       (claim) => !lostChunks.has(claim.digest),
     );
-  for (const [lostDigest, { table, described }] of rebuiltTables) {
+  for (const [lostDigest, { table, described: describedChunkDigests }] of rebuiltTables) {
     const object = tableName(cluster.id, lostDigest);
-    const sections = listTableSections(table);
-    const hasUndescribedChunks = sections.some(({ digest }) => !described.has(digest));
+    const sections = listSectionsOfSurvivingChunks(table);
+    const hasUndescribedChunks = sections.some(({ digest }) => !describedChunkDigests.has(digest));
     if (
       !hasUndescribedChunks ||
       lostTables.has(table) ||
@@ -271,7 +272,7 @@ async function planClusterRepair(
     });
   }
   for (const digest of lostTables) {
-    const sections = listTableSections(digest);
+    const sections = listSectionsOfSurvivingChunks(digest);
     const object = neededObjectProblems.find(
       (problem) => parseObjectName(problem.object).id === digest,
     )!.object;
@@ -324,12 +325,13 @@ function buildLostOriginalProblem(
 
 /** Returns the rows of each lost chunk that its intact partial replacement already has. */
 function findRowsAlreadyRecovered(
-  { listing, damaged }: RepairPlanner,
+  { listing, stillDamagedDigests }: RepairPlanner,
   partial: Replacements,
   lostChunks: ReadonlySet<string>,
 ): Map<string, Pick<ChunkRebuild, 'held' | 'found'>> {
   const isIntact = ({ kind, digest, size }: NeededObject): boolean =>
-    (kind === 'chunk' ? listing.chunks : listing.tables).get(digest) === size && !damaged.has(digest);
+    (kind === 'chunk' ? listing.chunks : listing.tables).get(digest) === size &&
+    !stillDamagedDigests.has(digest);
   return new Map(
     [...partial].flatMap(([digest, replacement]) =>
       replacement.kind === 'chunk' &&
@@ -346,7 +348,7 @@ function findRowsAlreadyRecovered(
  * orphan.
  */
 async function planStandaloneObjectRepair(planner: RepairPlanner, problem: CheckProblem): Promise<void> {
-  const { cluster, steps, left: remainingProblems, listing } = planner;
+  const { cluster, steps, unrepairedDamage: remainingProblems, listing } = planner;
   const { object, kind, message } = problem;
   // A damaged header index can be deleted, because the next prune writes it again.
   if (
@@ -354,8 +356,9 @@ async function planStandaloneObjectRepair(planner: RepairPlanner, problem: Check
     ['rotten', 'malformed', 'does-not-open'].includes(problem.problem)
   )
     return void steps.push({ cluster, object, do: 'remove' });
-  const isReplaceable = kind === 'snapshot' || kind === 'config' || kind === 'followed';
-  if (isReplaceable && (await tryPlanRestoreFromCopy(planner, problem, getMaxObjectBytes(object)))) return;
+  const canRestoreFromCopy = kind === 'snapshot' || kind === 'config' || kind === 'followed';
+  if (canRestoreFromCopy && (await tryPlanRestoreFromCopy(planner, problem, getMaxObjectBytes(object))))
+    return;
   const isSupersededConfig = kind === 'config' && parseObjectName(object).id !== listing.configs.at(-1);
   // A damaged object can be deleted if no snapshot needs it or a newer object supersedes it.
   const isDeletable =
@@ -385,7 +388,7 @@ async function tryPlanRestoreFromCopy(
   { object, problem }: CheckProblem,
   size: number,
 ): Promise<boolean> {
-  const { cluster, options, steps, left: remainingProblems } = planner;
+  const { cluster, options, steps, unrepairedDamage: remainingProblems } = planner;
   // Only the listed problems are repaired from a copy. An unreadable object may be intact, and a copy cannot improve an
   // object whose digest is right.
   const isRestorable = [
@@ -402,8 +405,8 @@ async function tryPlanRestoreFromCopy(
   if (copy === undefined) return false;
   if (copy === 'frozen') {
     remainingProblems.push({ object, why: 'A copy of it is in a cold storage class: thaw that copy first.' });
-    planner.damaged.add(parseObjectName(object).id);
-    planner.undecided.add(parseObjectName(object).id);
+    planner.stillDamagedDigests.add(parseObjectName(object).id);
+    planner.maybeReadableDigests.add(parseObjectName(object).id);
   } else steps.push({ cluster, object, do: 'put back', from: copy.place, size });
   return true;
 }
@@ -418,29 +421,29 @@ function isPermanentlyLost({ problem }: CheckProblem): boolean {
 
 /** Searches all intact chunks for the rows of the lost chunks. */
 async function searchForLostRows(
-  { cluster, listing, damaged, options }: RepairPlanner,
+  { cluster, listing, stillDamagedDigests, options }: RepairPlanner,
   lostChunks: ReadonlySet<string>,
   lostTables: ReadonlySet<string>,
-  { places }: Uses,
+  { locationsByChunk }: Uses,
 ): Promise<Map<string, ChunkRebuild>> {
   const lostSections: TableSection[] = [];
   for (const digest of lostChunks) {
-    const location = places.get(digest);
+    const location = locationsByChunk.get(digest);
     if (location === undefined || lostTables.has(location.table)) continue;
     const section = (await tryReadSections(cluster, location.table))[location.section];
     if (section?.digest === digest) lostSections.push(section);
   }
   if (lostSections.length === 0) return new Map();
-  const finder = createRowFinder(lostSections);
+  const finder = createLostRowFinder(lostSections);
   for (const table of listing.tables.keys()) {
     options.signal?.throwIfAborted();
     for (const section of await tryReadSections(cluster, table)) {
       const isIntact =
-        listing.chunks.get(section.digest) === section.objectSize && !damaged.has(section.digest);
-      if (isIntact) finder.scan(section);
+        listing.chunks.get(section.digest) === section.objectSize && !stillDamagedDigests.has(section.digest);
+      if (isIntact) finder.matchLostRows(section);
     }
   }
-  return new Map([...finder.rebuilds].filter(([, { found }]) => found > 0));
+  return new Map([...finder.rebuilds].filter(([, { found: foundRowCount }]) => foundRowCount > 0));
 }
 
 /** Returns the sections of a table, or none if it cannot be read. */
@@ -452,7 +455,7 @@ async function tryReadSections(cluster: Cluster, table: string): Promise<readonl
  * Plans an `incomplete` marker for each new or changed loss, and the removal of markers that no longer apply.
  */
 async function planIncompleteMarkers(
-  { cluster, steps, options, undecided }: RepairPlanner,
+  { cluster, steps, options, maybeReadableDigests }: RepairPlanner,
   readContent: ReadContent,
   affected: readonly string[],
   lostChunks: LostChunks,
@@ -462,7 +465,8 @@ async function planIncompleteMarkers(
   for (const snapshot of affected) {
     options.signal?.throwIfAborted();
     const content = await readContent(snapshot);
-    if (content === undefined || content.record.needs.some(({ digest }) => undecided.has(digest))) continue;
+    if (content === undefined || content.record.needs.some(({ digest }) => maybeReadableDigests.has(digest)))
+      continue;
     const object = snapshotRecordName(cluster.id, snapshot);
     const marker = incompleteMarkers.get(snapshot);
     const previousLoss = marker && parseIncompleteMarker(marker);
@@ -482,9 +486,9 @@ async function planIncompleteMarkers(
 function toComparableLoss({
   objects,
   rows,
-  ofRows,
+  ofRows: totalRows,
   buckets,
   files,
 }: NonNullable<ReturnType<typeof computeLossAfterRepair>>) {
-  return { objects, rows, ofRows, buckets, files };
+  return { objects, rows, ofRows: totalRows, buckets, files };
 }

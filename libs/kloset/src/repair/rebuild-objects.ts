@@ -21,11 +21,11 @@ export async function rebuildTable(
   { sections, isOpaque }: { readonly sections: readonly Claim[]; readonly isOpaque: boolean },
   now: Date,
 ): Promise<void> {
-  const count = Math.max(0, ...sections.map(({ section }) => section + 1));
+  const sectionCount = Math.max(0, ...sections.map(({ section }) => section + 1));
   // Records refer to sections by index, so an unneeded section is left as an empty placeholder.
-  const rebuiltSections = Array.from({ length: count }, (): TableSection => NO_SECTION);
-  for (const claim of sections)
-    rebuiltSections[claim.section] = await rebuildTableSection(cluster, claim, isOpaque);
+  const rebuiltSections = Array.from({ length: sectionCount }, (): TableSection => NO_SECTION);
+  for (const chunkEntry of sections)
+    rebuiltSections[chunkEntry.section] = await rebuildTableSection(cluster, chunkEntry, isOpaque);
   const table = await putTable(cluster, rebuiltSections);
   await putReplacementMarker(cluster, lostDigest, { kind: 'table', table }, now);
 }
@@ -37,28 +37,28 @@ export async function rebuildTable(
 export async function rebuildChunk(
   cluster: Cluster,
   lostDigest: string,
-  { rows, held, found }: ChunkRebuild,
+  { rows: rowSources, held: foundRowBitmap, found: foundRowCount }: ChunkRebuild,
   now: Date,
 ): Promise<void> {
   const { ring, id } = cluster;
   const encodedRows = new Map<number, Buffer>();
   const tombstones = new Map<number, boolean>();
-  const locatedRows = rows.flatMap((place, row) => (place === undefined ? [] : [{ place, row }]));
+  const locatedRows = rowSources.flatMap((place, row) => (place === undefined ? [] : [{ place, row }]));
   for (const [digest, chunkRows] of Map.groupBy(locatedRows, ({ place }) => place.chunk)) {
     const { chunk } = await readAndOpenChunk(cluster, digest);
-    const decodedRows = decodeRowsPayload(chunk.index(), chunk.values());
+    const decodedRows = decodeRowsPayload(chunk.decryptIndex(), chunk.decryptValues());
     for (const { place: location, row } of chunkRows) {
-      const bytes = Buffer.alloc(decodedRows.size(location.row));
-      decodedRows.write(location.row, bytes, 0);
+      const bytes = Buffer.alloc(decodedRows.boltRowSize(location.row));
+      decodedRows.writeBoltRow(location.row, bytes, 0);
       encodedRows.set(row, bytes);
       tombstones.set(row, decodedRows.isTombstone(location.row));
     }
   }
   const rowIndexes = locatedRows.map(({ row }) => row);
-  const parts = rowIndexes.map((row) => encodedRows.get(row)!);
+  const rowBuffers = rowIndexes.map((row) => encodedRows.get(row)!);
   const payload = encodeRowsPayload({
-    bytes: Buffer.concat(parts),
-    lengths: Uint32Array.from(parts, ({ length }) => length),
+    bytes: Buffer.concat(rowBuffers),
+    lengths: Uint32Array.from(rowBuffers, ({ length }) => length),
     tombstones: Uint8Array.from(rowIndexes, (row) => (tombstones.get(row)! ? 1 : 0)),
   });
   const key = { store: ring.store, cluster: id, epoch: ring.epoch };
@@ -67,11 +67,11 @@ export async function rebuildChunk(
 
   const columns = computeRowColumns(
     decodeRowsPayload(payload.index, payload.values),
-    createRowHasher(ring.idKey(id, ring.epoch)),
+    createRowHasher(ring.rowHashKey(id, ring.epoch)),
   );
   const section = buildTableSection(encryptedChunk, columns);
   const table = await putTable(cluster, [section]);
-  const { rows: count, plainBytes, firstMain, firstSub } = section;
+  const { rows: rowCount, plainBytes, firstMain, firstSub } = section;
   await putReplacementMarker(
     cluster,
     lostDigest,
@@ -79,11 +79,11 @@ export async function rebuildChunk(
       kind: 'chunk',
       chunk: { digest: encryptedChunk.digest, size: encryptedChunk.size },
       table,
-      rows: count,
+      rows: rowCount,
       plainBytes,
       firstMain,
       firstSub,
-      ...(found < rows.length && { held: Buffer.from(held).toString('base64') }),
+      ...(foundRowCount < rowSources.length && { held: Buffer.from(foundRowBitmap).toString('base64') }),
     },
     now,
   );
@@ -108,22 +108,29 @@ async function putTable(
   return { digest, size };
 }
 
-async function rebuildTableSection(cluster: Cluster, claim: Claim, isOpaque: boolean): Promise<TableSection> {
-  const { chunk, hashRow } = await readAndOpenChunk(cluster, claim.digest, claim.objectSize);
+async function rebuildTableSection(
+  cluster: Cluster,
+  chunkEntry: Claim,
+  isOpaque: boolean,
+): Promise<TableSection> {
+  const { chunk, hashRow } = await readAndOpenChunk(cluster, chunkEntry.digest, chunkEntry.objectSize);
   const columns = isOpaque
-    ? computeBlockColumns(decodeBlocksPayload(chunk.index(), chunk.values()), hashRow)
-    : computeRowColumns(decodeRowsPayload(chunk.index(), chunk.values()), hashRow);
-  const rebuiltSection = buildTableSection({ digest: claim.digest, size: claim.objectSize }, columns);
+    ? computeBlockColumns(decodeBlocksPayload(chunk.decryptIndex(), chunk.decryptValues()), hashRow)
+    : computeRowColumns(decodeRowsPayload(chunk.decryptIndex(), chunk.decryptValues()), hashRow);
+  const rebuiltSection = buildTableSection(
+    { digest: chunkEntry.digest, size: chunkEntry.objectSize },
+    columns,
+  );
   const matchesSnapshotMap =
-    rebuiltSection.rows === claim.rows &&
-    rebuiltSection.plainBytes === claim.plainBytes &&
-    rebuiltSection.firstMain === claim.firstMain &&
-    rebuiltSection.firstSub === claim.firstSub;
+    rebuiltSection.rows === chunkEntry.rows &&
+    rebuiltSection.plainBytes === chunkEntry.plainBytes &&
+    rebuiltSection.firstMain === chunkEntry.firstMain &&
+    rebuiltSection.firstSub === chunkEntry.firstSub;
   if (matchesSnapshotMap) return rebuiltSection;
   throw new KlosetStoreError(
     'object.malformed',
-    `the chunk ${claim.digest} does not hold the rows that snapshots expect there`,
-    { advice: 'Find out who wrote it.', context: { chunk: claim.digest } },
+    `the chunk ${chunkEntry.digest} does not hold the rows that snapshots expect there`,
+    { advice: 'Find out who wrote it.', context: { chunk: chunkEntry.digest } },
   );
 }
 
@@ -141,5 +148,5 @@ async function readAndOpenChunk(
     { store: ring.store, cluster: id },
     name,
   );
-  return { chunk, hashRow: createRowHasher(ring.idKey(id, decodeHeader('KLC', bytes, name))) };
+  return { chunk, hashRow: createRowHasher(ring.rowHashKey(id, decodeHeader('KLC', bytes, name))) };
 }

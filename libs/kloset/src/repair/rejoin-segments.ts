@@ -1,8 +1,8 @@
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { changeLogObjectName } from '../format/object-names.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { SEGMENT_BYTES, openSegmentHeader, requireChunkMatchesHeader } from '../change-log/segment.ts';
-import { joinSegments, verifyAndListSegmentsUnlessRevoked } from '../change-log/joined-segments.ts';
+import { SEGMENT_BYTES, decryptSegmentHeader, requireChunkMatchesHeader } from '../change-log/segment.ts';
+import { buildMergedObject, verifyAndListSegmentsUnlessRevoked } from '../change-log/joined-segments.ts';
 import { readUnverifiedObject } from '../store/read-object.ts';
 
 /**
@@ -45,11 +45,11 @@ export async function rejoinIntactSegmentsFromBytes(
   ).flatMap(({ offset, size, ...segment }) =>
     readUnlessDamaged(() => {
       const chunk = bytes.subarray(offset, offset + size);
-      requireChunkMatchesHeader(openSegmentHeader(cluster, segment), chunk, name);
+      requireChunkMatchesHeader(decryptSegmentHeader(cluster, segment), chunk, name);
       return [{ ...segment, chunk }];
     }),
   );
   if (intactSegments.length === 0) return;
-  const { id, parts } = joinSegments(cluster, intactSegments, object.id);
+  const { id, parts } = buildMergedObject(cluster, intactSegments, object.id);
   await cluster.store.storage.put(changeLogObjectName(cluster.id, id), parts, { signal });
 }

@@ -44,15 +44,15 @@ export async function repair(
     }
   }
   const failedObjects = failedSteps.map(({ step }) => step.object);
-  const stillDamaged = new Set(failedObjects.map((object) => parseObjectName(object).id));
+  const failedObjectIds = new Set(failedObjects.map((object) => parseObjectName(object).id));
   const unrepairedObjects = new Set([...failedObjects, ...unrepairedDamage.map(({ object }) => object)]);
   for (const { cluster, damaged } of notes) {
     const segmentDigests = await readSegmentDigestsInObjects(cluster, unrepairedObjects, options.signal);
     if (segmentDigests === undefined) continue;
     const isDamaged = (digest: string): boolean =>
-      damaged.has(digest) || stillDamaged.has(digest) || segmentDigests.has(digest);
-    const { notes: ids } = await listClusterObjects(cluster);
-    await removeRepairedFromDamageNotes(cluster, ids, isDamaged, options.now?.() ?? new Date());
+      damaged.has(digest) || failedObjectIds.has(digest) || segmentDigests.has(digest);
+    const { notes: damageNoteIds } = await listClusterObjects(cluster);
+    await removeRepairedFromDamageNotes(cluster, damageNoteIds, isDamaged, options.now?.() ?? new Date());
   }
   return { done: completedSteps, failed: failedSteps };
 }
@@ -116,10 +116,10 @@ async function restoreFromCopy(
   cluster: Cluster,
   name: string,
   size: number,
-  { from, signal }: Pick<RepairOptions, 'from' | 'signal'>,
+  { from: otherStore, signal }: Pick<RepairOptions, 'from' | 'signal'>,
 ): Promise<void> {
   const isMissing = (await cluster.store.storage.stat(name, { signal })) === undefined;
-  const copy = await findIntactCopy(cluster, name, size, isMissing, from, signal);
+  const copy = await findIntactCopy(cluster, name, size, isMissing, otherStore, signal);
   if (copy === undefined || copy === 'frozen') {
     throw new KlosetStoreError('object.missing', `the copy of ${name} is no longer available`, {
       advice: 'Run the repair again. It will look for another source of the data.',
@@ -127,6 +127,7 @@ async function restoreFromCopy(
     });
   }
   if (!isMissing && !(await deleteIfDamaged(cluster, name, size))) return;
-  if (parseObjectName(name).kind === 'followed') await putChangeLogCopy(cluster, name, copy.bytes, from);
+  if (parseObjectName(name).kind === 'followed')
+    await putChangeLogCopy(cluster, name, copy.bytes, otherStore);
   else await putObject(cluster.store, name, copy.bytes);
 }

@@ -6,7 +6,7 @@ function buildCandidate(hour: number, keys: number, compactRevision: number): Su
   const time = new Date(Date.UTC(2026, 5, 1, hour));
   const id = newTimestampedId(time);
   const summary = sampleSummary({ id, kubernetes: { keys, encrypted: [] }, revision: 9000, compactRevision });
-  return { id, time, arrived: time, worth: 2, summary };
+  return { id, time, arrived: time, retentionRank: 2, summary };
 }
 
 it('retention stops for a nearly empty cluster, even if a compaction could explain the loss of its keys', () => {

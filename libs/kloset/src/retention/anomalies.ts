@@ -78,8 +78,8 @@ function findKeyCountDrop(
   return undefined;
 }
 
-function hasLostOverHalfOfKeys(had: number, has: number): boolean {
-  return had >= MIN_KEYS && has * 2 < had;
+function hasLostOverHalfOfKeys(previousCount: number, currentCount: number): boolean {
+  return previousCount >= MIN_KEYS && currentCount * 2 < previousCount;
 }
 
 /**
@@ -119,27 +119,27 @@ function findTooManySnapshotsAnomaly(
   if (intervalMs === undefined) return undefined;
   const onTimeSnapshots = oldestFirst.filter(wasStoredSoonAfterTaken);
   const tooCloseIds = findSnapshotsCloserThanScheduled(onTimeSnapshots, schedule);
-  const [firstSnapshot] = onTimeSnapshots.filter(({ id }) => tooCloseIds.has(id));
-  if (firstSnapshot === undefined) return undefined;
+  const [firstTooCloseSnapshot] = onTimeSnapshots.filter(({ id }) => tooCloseIds.has(id));
+  if (firstTooCloseSnapshot === undefined) return undefined;
   // For each run of close snapshots, compare their number with what the schedule allows in that time.
-  let excess = 0;
+  let maxExcessCount = 0;
   let firstInRun: SummarizedCandidate | undefined;
-  let count = 0;
+  let countInRun = 0;
   for (const candidate of [...onTimeSnapshots, undefined]) {
     if (candidate !== undefined && tooCloseIds.has(candidate.id)) {
       firstInRun ??= candidate;
-      count++;
+      countInRun++;
       const scheduledCount = Math.floor((+candidate.time - +firstInRun.time) / intervalMs) + 1;
-      excess = Math.max(excess, count - scheduledCount);
+      maxExcessCount = Math.max(maxExcessCount, countInRun - scheduledCount);
     } else {
       firstInRun = undefined;
-      count = 0;
+      countInRun = 0;
     }
   }
-  const total = tooCloseIds.size;
-  if (excess <= MANUAL_BACKUPS && total <= 4 * MANUAL_BACKUPS) return undefined;
-  const message = `${total} snapshots since ${firstSnapshot.id} are closer together than the backup interval of ${Math.round(intervalMs / 60_000)} minutes`;
-  return { code: 'retention.too-many', message, snapshot: firstSnapshot.id };
+  const tooCloseCount = tooCloseIds.size;
+  if (maxExcessCount <= MANUAL_BACKUPS && tooCloseCount <= 4 * MANUAL_BACKUPS) return undefined;
+  const message = `${tooCloseCount} snapshots since ${firstTooCloseSnapshot.id} are closer together than the backup interval of ${Math.round(intervalMs / 60_000)} minutes`;
+  return { code: 'retention.too-many', message, snapshot: firstTooCloseSnapshot.id };
 }
 
 /** The backup interval is estimated from this many recent backups. */

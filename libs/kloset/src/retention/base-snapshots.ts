@@ -18,13 +18,13 @@ const MAX_REPLAY_MS = 25 * 3_600_000;
  * Whether the change log can be replayed on a snapshot. An imported file does not say which cluster wrote it.
  */
 export function canBeBaseSnapshot({
-  worth,
+  retentionRank,
   summary,
 }: {
-  readonly worth: number;
+  readonly retentionRank: number;
   readonly summary: SnapshotSummary;
 }): boolean {
-  return worth > 0 && summary.encoding === 'rows' && summary.etcd.clusterId !== undefined;
+  return retentionRank > 0 && summary.encoding === 'rows' && summary.etcd.clusterId !== undefined;
 }
 
 /**
@@ -52,20 +52,20 @@ export async function findRequiredBaseSnapshots(
   if (oldestFirst.every(({ id }) => isKeptByPolicy(id))) return requiredBaseIds;
   const corruptDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
   for (const { snapshots, segments } of await readTimelines(cluster, oldestFirst, signal)) {
-    const unusableIds = new Set(
+    const corruptSegmentIds = new Set(
       segments.filter(({ digest }) => corruptDigests.has(digest)).map(({ id }) => id),
     );
     // The last kept snapshot from which the change log leads to the current one. Its record is read only if a decision depends on it.
     let base: { readonly summary: SnapshotSummary; isDamaged?: boolean; replayBytes: number } | undefined;
     for (const [index, summary] of snapshots.entries()) {
       const nextSnapshot = snapshots[index + 1];
-      const target = nextSnapshot?.revision ?? Infinity;
+      const targetRevision = nextSnapshot?.revision ?? Infinity;
       const successor = nextSnapshot ?? oldestFirst[oldestFirst.indexOf(summary) + 1];
       const untilMs = successor === undefined ? Infinity : Date.parse(successor.time);
       // A repair may restore a corrupt segment, so its base snapshot is still needed.
-      const plan = planReplay(summary, target, segments);
-      const hasSegmentsToReplay = plan.segments.length > 0;
-      const replayBytes = estimateReplayCost(plan.segments);
+      const replayPlan = planReplay(summary, targetRevision, segments);
+      const hasSegmentsToReplay = replayPlan.segments.length > 0;
+      const replayBytes = estimateReplayCost(replayPlan.segments);
       if (base !== undefined) base.replayBytes += replayBytes;
       if (
         !isKeptByPolicy(summary.id) &&
@@ -87,8 +87,10 @@ export async function findRequiredBaseSnapshots(
       if (hasWritesAfterChangeLog && !isKeptByPolicy(summary.id)) requiredBaseIds.add(summary.id);
       if (isKeptByPolicy(summary.id) || requiredBaseIds.has(summary.id)) base = { summary, replayBytes };
       const { reached: reachedRevision } =
-        unusableIds.size === 0 ? plan : planReplay(summary, target, segments, unusableIds);
-      if (reachedRevision < target) base = undefined;
+        corruptSegmentIds.size === 0
+          ? replayPlan
+          : planReplay(summary, targetRevision, segments, corruptSegmentIds);
+      if (reachedRevision < targetRevision) base = undefined;
     }
   }
   return requiredBaseIds;
@@ -101,6 +103,6 @@ function holdsRevisionCompactedInNext(
   segments: readonly SegmentOutline[],
 ): boolean {
   const span = getSnapshotRevisionSpan(summary);
-  const end = Math.min(span.to, next === undefined ? Infinity : getSnapshotRevisionSpan(next).after);
-  return segments.some(({ after, to }) => Math.max(after, span.after) < Math.min(to, end));
+  const endRevision = Math.min(span.to, next === undefined ? Infinity : getSnapshotRevisionSpan(next).after);
+  return segments.some(({ after, to }) => Math.max(after, span.after) < Math.min(to, endRevision));
 }

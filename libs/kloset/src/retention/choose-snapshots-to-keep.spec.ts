@@ -4,11 +4,11 @@ import { type Period, PERIODS, type RetentionRules } from './rules.ts';
 
 const HOUR = 3_600_000;
 
-const at = (time: Date, worth: Candidate['worth'] = 2, arrived = time): Candidate => ({
+const at = (time: Date, retentionRank: Candidate['retentionRank'] = 2, arrived = time): Candidate => ({
   id: `${time.toISOString().replace(/[-:.]/g, '').toLowerCase()}-${arrived.getTime() % 10 ** 8}`,
   time,
   arrived,
-  worth,
+  retentionRank,
 });
 
 const formats = new Map<string, Intl.DateTimeFormat>();
@@ -106,8 +106,8 @@ describe('the retention rules', () => {
   });
 
   it('keep the last verified snapshot of a day, or the last one if none is verified', () => {
-    const day = (date: number, hour: number, worth: Candidate['worth']) =>
-      at(new Date(Date.UTC(2026, 5, date, hour)), worth);
+    const day = (date: number, hour: number, retentionRank: Candidate['retentionRank']) =>
+      at(new Date(Date.UTC(2026, 5, date, hour)), retentionRank);
     const [proven, later] = [day(1, 3, 2), day(1, 9, 1)];
     const [early, unproven] = [day(2, 3, 1), day(2, 9, 1)];
     const newest = day(3, 1, 2);
@@ -192,7 +192,7 @@ describe('an attacker with a writer key', () => {
       id: `false-${at_}`,
       time: new Date(+each.time + HOUR / 2),
       arrived: new Date(begin + 24 * 60 * HOUR),
-      worth: 2 as const,
+      retentionRank: 2 as const,
     }));
     const after = chooseSnapshotsToKeep([...old, ...forged], rules, history);
     expect([...kept].filter((id) => !after.has(id))).toEqual([]);

@@ -18,7 +18,7 @@ export interface Candidate {
    * The rank within an hour, day or other period: 2 if verified, 1 if not or if it was taken after a loss of
    * data, and 0 if it is incomplete or damaged.
    */
-  readonly worth: 0 | 1 | 2;
+  readonly retentionRank: 0 | 1 | 2;
 }
 
 /**
@@ -86,20 +86,20 @@ export function chooseSnapshotsToKeep(
 ): Map<string, KeepReason[]> {
   const keepReasonsById = new Map<string, KeepReason[]>();
   const oldestFirst = candidates.toSorted((a, b) => +a.time - +b.time || (a.id < b.id ? -1 : 1));
-  const batches = assignArrivalBatches(oldestFirst);
+  const arrivalBatchById = assignArrivalBatches(oldestFirst);
   const getPeriodKeys = createPeriodClassifier(rules.timeZone);
   const batchedCandidates = oldestFirst.map((each): BatchedCandidate => ({
     ...each,
-    batch: batches.get(each.id)!,
+    batch: arrivalBatchById.get(each.id)!,
     slots: getPeriodKeys(each.time),
   }));
   const tooCloseIds = findSnapshotsCloserThanScheduled(oldestFirst.filter(wasStoredSoonAfterTaken), schedule);
-  for (const [batch, members] of Map.groupBy(batchedCandidates, (each) => each.batch)) {
-    const batchArrival = Math.max(...members.map(({ arrived }) => +arrived));
+  for (const [batch, batchSnapshots] of Map.groupBy(batchedCandidates, (each) => each.batch)) {
+    const lastArrivalMs = Math.max(...batchSnapshots.map(({ arrived }) => +arrived));
     const competitors =
       batch === ON_TIME_BATCH
-        ? members
-        : batchedCandidates.filter((each) => each.batch <= batch || +each.time > batchArrival);
+        ? batchSnapshots
+        : batchedCandidates.filter((each) => each.batch <= batch || +each.time > lastArrivalMs);
     applyRules(competitors, tooCloseIds, rules, (each, reason) => {
       if (each.batch !== batch) return;
       const reasons = keepReasonsById.get(each.id) ?? [];
@@ -145,15 +145,19 @@ export function wasStoredSoonAfterTaken({ time, arrived }: Pick<Candidate, 'time
 /** Returns the ids of the snapshots that are closer to a neighbor than the schedule explains. */
 export function findSnapshotsCloserThanScheduled(
   oldestFirst: readonly Pick<Candidate, 'id' | 'time' | 'arrived'>[],
-  { every, accepted }: BackupSchedule,
+  { every: intervalMs, accepted: acceptedUntil }: BackupSchedule,
 ): ReadonlySet<string> {
   const tooCloseIds = new Set<string>();
-  if (every === undefined) return tooCloseIds;
+  if (intervalMs === undefined) return tooCloseIds;
   for (let index = 1; index < oldestFirst.length; index++) {
     const [earlierSnapshot, laterSnapshot] = [oldestFirst[index - 1]!, oldestFirst[index]!];
-    if (accepted !== undefined && earlierSnapshot.arrived <= accepted && laterSnapshot.arrived <= accepted)
+    if (
+      acceptedUntil !== undefined &&
+      earlierSnapshot.arrived <= acceptedUntil &&
+      laterSnapshot.arrived <= acceptedUntil
+    )
       continue;
-    if (+laterSnapshot.time - +earlierSnapshot.time >= every * TOO_CLOSE_FRACTION) continue;
+    if (+laterSnapshot.time - +earlierSnapshot.time >= intervalMs * TOO_CLOSE_FRACTION) continue;
     tooCloseIds.add(earlierSnapshot.id);
     tooCloseIds.add(laterSnapshot.id);
   }
@@ -183,7 +187,7 @@ function applyRules(
   );
   for (const period of PERIODS) {
     if ((rules[period] ?? 0) === 0) continue;
-    const groups = [...Map.groupBy(newestFirst, ({ slots }) => slots[period]).values()];
+    const groups = [...Map.groupBy(newestFirst, ({ slots: periodKeys }) => periodKeys[period]).values()];
     keepBestOfGroups(
       groups.map((group) => group.toSorted(compareByPrecedence)),
       rules[period],
@@ -198,7 +202,11 @@ function applyRules(
  * verified.
  */
 function compareByPrecedence(a: BatchedCandidate, b: BatchedCandidate): number {
-  return Number(a.worth === 0) - Number(b.worth === 0) || a.batch - b.batch || b.worth - a.worth;
+  return (
+    Number(a.retentionRank === 0) - Number(b.retentionRank === 0) ||
+    a.batch - b.batch ||
+    b.retentionRank - a.retentionRank
+  );
 }
 
 /**

@@ -11,7 +11,7 @@ import { withTestClock, type TestClock } from '../testing/index.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
-import { putMarker } from '../markers/markers.ts';
+import { putMarkerUnlessValidExists } from '../markers/markers.ts';
 import { acceptSnapshotAnomalies, applyForgetPlan, type ForgetOptions, planForget } from './forget.ts';
 import { unforget } from './pin-or-forget-one.ts';
 
@@ -77,7 +77,7 @@ describe('planForget', () => {
   it('keeps the newest verified snapshot, pinned snapshots and those not yet replicated', async () => {
     const proven = await hourly([0, 1]);
     const later = await hourly([2, 3, 4], { proof: 'unproven' });
-    await putMarker(cluster, 'pinned', proven[0]!, {}, new Date());
+    await putMarkerUnlessValidExists(cluster, 'pinned', proven[0]!, {}, new Date());
     expect(await keptIds({ last: 1 }, { wantedElsewhere: new Set([later[0]!]) })).toEqual([
       proven[0],
       proven[1],
@@ -89,7 +89,7 @@ describe('planForget', () => {
   it('keeps the newest complete snapshot that has host files', async () => {
     const file = { name: 'etc/kubernetes/pki/ca.key', size: 0, mode: 0o600, sha256: '', chunks: [] };
     const withFiles = await hourly([0, 1, 2], { attachments: [{ ...file, wholePath: true }] });
-    await putMarker(cluster, 'incomplete', withFiles[2]!, {}, new Date());
+    await putMarkerUnlessValidExists(cluster, 'incomplete', withFiles[2]!, {}, new Date());
     const [, newest] = await hourly([3, 4], { attachments: [file] });
     const { decisions } = await plan({ last: 1 });
     expect(

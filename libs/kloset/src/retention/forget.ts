@@ -3,7 +3,7 @@ import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
 import { hasHostFiles } from '../snapshots/host-files.ts';
-import { putMarker, replaceMarker } from '../markers/markers.ts';
+import { putMarkerUnlessValidExists, replaceMarker } from '../markers/markers.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 import { type BackupSchedule, chooseSnapshotsToKeep, type KeepReason } from './choose-snapshots-to-keep.ts';
 import { canBeBaseSnapshot, findRequiredBaseSnapshots } from './base-snapshots.ts';
@@ -86,41 +86,46 @@ const NEW_SCHEDULE_FACTOR = 1.5;
  * @throws KlosetStoreError `retention.bad-rules`; StorageError
  */
 export async function planForget(cluster: Cluster, options: ForgetOptions): Promise<ForgetPlan> {
-  const { rules, signal, labels = {}, wantedElsewhere } = options;
+  const { rules, signal, labels = {}, wantedElsewhere: notYetCopiedIds } = options;
   validateRetentionRules(rules);
   const listing = await listClusterObjects(cluster, signal);
   const {
     present: presentSnapshots,
-    late,
+    retiredKeySnapshots,
     unreadable,
     pinned,
-    last,
-    usual,
+    lastAccepted,
+    observedIntervalMs,
   } = await withSummaryCache(cluster, listing, (read) =>
     readSnapshotHistory(cluster, listing, (id) => {
       signal?.throwIfAborted();
       return read(id);
     }),
   );
-  const schedule = { accepted: last?.arrived, every: options.every ?? last?.every ?? usual };
+  const schedule = {
+    accepted: lastAccepted?.arrived,
+    every: options.every ?? lastAccepted?.every ?? observedIntervalMs,
+  };
 
-  const hasLabels = ({ summary }: SummarizedCandidate): boolean =>
+  const matchesLabelFilter = ({ summary }: SummarizedCandidate): boolean =>
     Object.entries(labels).every(([key, value]) => summary.labels[key] === value);
   const ruleKeepReasons = applyRulesWithExtraBaseFallback(
-    presentSnapshots.filter(hasLabels),
+    presentSnapshots.filter(matchesLabelFilter),
     rules,
     schedule,
   );
   const alwaysKeepReasons = await findAlwaysKeptSnapshots(cluster, presentSnapshots, listing.snapshots);
-  const consideredSnapshots = [...presentSnapshots, ...late].filter(hasLabels).sort(compareByTime);
+  const consideredSnapshots = [...presentSnapshots, ...retiredKeySnapshots]
+    .filter(matchesLabelFilter)
+    .sort(compareByTime);
   const reasonsById = new Map(
     consideredSnapshots.map(({ id }): [string, KeepReason[]] => [
       id,
       [
-        ...(late.some((each) => each.id === id) ? (['ended-keys'] as const) : []),
+        ...(retiredKeySnapshots.some((each) => each.id === id) ? (['ended-keys'] as const) : []),
         ...(alwaysKeepReasons.get(id) ?? []),
         ...(pinned.has(id) ? (['pinned'] as const) : []),
-        ...(wantedElsewhere?.has(id) === true ? (['not-copied'] as const) : []),
+        ...(notYetCopiedIds?.has(id) === true ? (['not-copied'] as const) : []),
         ...(ruleKeepReasons.get(id) ?? []),
       ],
     ]),
@@ -128,7 +133,7 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
   const possibleBases = presentSnapshots.filter(canBeBaseSnapshot);
   const isKept = (id: string): boolean => reasonsById.get(id)?.length !== 0;
   const lastHostFilesSnapshot = presentSnapshots.findLast(
-    ({ worth, summary }) => worth > 0 && hasHostFiles(summary),
+    ({ retentionRank, summary }) => retentionRank > 0 && hasHostFiles(summary),
   );
   if (lastHostFilesSnapshot !== undefined && !isKept(lastHostFilesSnapshot.id))
     reasonsById.set(lastHostFilesSnapshot.id, ['host-files']);
@@ -146,17 +151,23 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
     reasons: reasonsById.get(id)!,
   }));
   const anomaly = findAnomaly(presentSnapshots, schedule);
-  const newestSnapshot = presentSnapshots.toSorted((a, b) => +a.arrived - +b.arrived).at(-1);
+  const lastWrittenSnapshot = presentSnapshots.toSorted((a, b) => +a.arrived - +b.arrived).at(-1);
   const hasBackupIntervalGrown =
-    last?.every !== undefined && usual !== undefined && usual > last.every * NEW_SCHEDULE_FACTOR;
+    lastAccepted?.every !== undefined &&
+    observedIntervalMs !== undefined &&
+    observedIntervalMs > lastAccepted.every * NEW_SCHEDULE_FACTOR;
   return {
     cluster,
     decisions,
     stopped: anomaly,
     unreadable,
     history: schedule,
-    current: newestSnapshot && { upTo: newestSnapshot.id, arrived: newestSnapshot.arrived, every: usual },
-    shouldAcceptCurrent: last === undefined || hasBackupIntervalGrown,
+    current: lastWrittenSnapshot && {
+      upTo: lastWrittenSnapshot.id,
+      arrived: lastWrittenSnapshot.arrived,
+      every: observedIntervalMs,
+    },
+    shouldAcceptCurrent: lastAccepted === undefined || hasBackupIntervalGrown,
   };
 }
 
@@ -179,7 +190,7 @@ function applyRulesWithExtraBaseFallback(
   );
   if (extraBaseIds.size === 0) return keepReasonsById;
   const rankedCandidates = candidates.map((each) =>
-    extraBaseIds.has(each.id) ? { ...each, worth: 0 as const } : each,
+    extraBaseIds.has(each.id) ? { ...each, retentionRank: 0 as const } : each,
   );
   for (const [id, reasons] of chooseSnapshotsToKeep(rankedCandidates, rules))
     if (extraBaseIds.has(id)) keepReasonsById.set(id, reasons);
@@ -198,12 +209,13 @@ export async function applyForgetPlan(
   signal?: AbortSignal,
 ): Promise<string[]> {
   if (plan.stopped !== undefined) return [];
-  const { cluster, current, shouldAcceptCurrent } = plan;
+  const { cluster, current: historyToAccept, shouldAcceptCurrent } = plan;
   const expiredIds = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
-  if (shouldAcceptCurrent && current !== undefined) await acceptSnapshotAnomalies(cluster, current, now);
+  if (shouldAcceptCurrent && historyToAccept !== undefined)
+    await acceptSnapshotAnomalies(cluster, historyToAccept, now);
   await forEachConcurrently(expiredIds, { atOnce: WRITE_CONCURRENCY }, async (id) => {
     signal?.throwIfAborted();
-    await putMarker(cluster, 'forgotten', id, {}, now);
+    await putMarkerUnlessValidExists(cluster, 'forgotten', id, {}, now);
   });
   return expiredIds;
 }
@@ -215,10 +227,10 @@ export async function applyForgetPlan(
  */
 export async function acceptSnapshotAnomalies(
   cluster: Cluster,
-  { upTo, arrived, every }: AcceptedHistory,
+  { upTo: lastAcceptedId, arrived, every: intervalMs }: AcceptedHistory,
   now: Date,
 ): Promise<void> {
-  const fields = { arrived: arrived.toISOString(), ...(every !== undefined && { every }) };
+  const fields = { arrived: arrived.toISOString(), ...(intervalMs !== undefined && { every: intervalMs }) };
   // Replace an existing marker, because it may record another backup interval.
-  await replaceMarker(cluster, 'accepted', upTo, fields, now);
+  await replaceMarker(cluster, 'accepted', lastAcceptedId, fields, now);
 }

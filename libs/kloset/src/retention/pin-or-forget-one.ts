@@ -1,7 +1,7 @@
 /* An operator's decisions about single snapshots, which override the retention rules. */
 import { KlosetStoreError } from '../errors.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
-import { deleteMarker, putMarker, replaceMarker } from '../markers/markers.ts';
+import { deleteMarker, putMarkerUnlessValidExists, replaceMarker } from '../markers/markers.ts';
 import { type PruneWaitOptions, requireSnapshotSurvivesPrune } from '../pending-deletion/concurrent-prune.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 import { findAlwaysKeptSnapshots, readSnapshotHistory } from './snapshot-history.ts';
@@ -14,7 +14,7 @@ import { findAlwaysKeptSnapshots, readSnapshotHistory } from './snapshot-history
  */
 export async function forgetSnapshot(cluster: Cluster, snapshot: string, now = new Date()): Promise<void> {
   await requireForgettable(cluster, snapshot);
-  await putMarker(cluster, 'forgotten', snapshot, {}, now);
+  await putMarkerUnlessValidExists(cluster, 'forgotten', snapshot, {}, now);
 }
 
 /** @throws KlosetStoreError `snapshot.stays` */

@@ -107,13 +107,13 @@ export function createPeriodClassifier(timeZone = 'UTC'): (time: Date) => Period
   return (time) => {
     const parts = new Map(format.formatToParts(time).map(({ type, value }) => [type, value]));
     const [year, month, day] = (['year', 'month', 'day'] as const).map((part) => Number(parts.get(part)));
-    const date = Date.UTC(year!, month! - 1, day);
-    const weekday = (new Date(date).getUTCDay() + 6) % 7;
+    const midnightUtcMs = Date.UTC(year!, month! - 1, day);
+    const weekday = (new Date(midnightUtcMs).getUTCDay() + 6) % 7;
     return {
-      hourly: `${date} ${parts.get('hour')!} ${parts.get('timeZoneName')!}`,
-      daily: String(date),
+      hourly: `${midnightUtcMs} ${parts.get('hour')!} ${parts.get('timeZoneName')!}`,
+      daily: String(midnightUtcMs),
       // Weeks begin on Monday.
-      weekly: String(date - weekday * DAY_MS),
+      weekly: String(midnightUtcMs - weekday * DAY_MS),
       monthly: `${year} ${month}`,
       yearly: String(year),
     };

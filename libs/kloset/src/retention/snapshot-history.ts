@@ -6,7 +6,7 @@ import { isBackdatedId } from '../format/object-names.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
 import { classifyRetiredKeyWrite } from '../keys/late-writes-with-retired-keys.ts';
 import { chooseLatestSnapshot } from '../snapshots/latest.ts';
-import { isPinned, type Marker, readValidMarkers } from '../markers/markers.ts';
+import { isPinUnexpired, type Marker, readValidMarkers } from '../markers/markers.ts';
 import { readIncompleteIds } from '../snapshots/snapshots.ts';
 import { type ReadSummary } from '../snapshots/summary-cache.ts';
 import { type KeepReason, rankCompleteSnapshot } from './choose-snapshots-to-keep.ts';
@@ -34,15 +34,15 @@ export interface History {
   /**
    * Snapshots written with retired keys. They are not in `present`, so they cannot displace other snapshots.
    */
-  readonly late: readonly SummarizedCandidate[];
+  readonly retiredKeySnapshots: readonly SummarizedCandidate[];
   /** Ids of records that cannot be read. */
   readonly unreadable: readonly string[];
   readonly pinned: ReadonlySet<string>;
   readonly incomplete: ReadonlySet<string>;
   /** The most recent `accepted` marker. */
-  readonly last: Omit<AcceptedHistory, 'upTo'> | undefined;
+  readonly lastAccepted: Omit<AcceptedHistory, 'upTo'> | undefined;
   /** The observed backup interval in milliseconds; see {@link estimateBackupInterval}. */
-  readonly usual: number | undefined;
+  readonly observedIntervalMs: number | undefined;
 }
 
 export function compareByTime(a: SummarizedCandidate, b: SummarizedCandidate): number {
@@ -73,9 +73,7 @@ export async function readSnapshotHistory(
       if (classifyRetiredKeyWrite(cluster.ring, epoch, id, arrivals.get(id)) === 'after')
         retiredKeySnapshotIds.add(id);
       const retentionRank = incompleteIds.has(id) || isBackdatedId(id) ? 0 : rankCompleteSnapshot(summary);
-      return [
-        { id, time: new Date(summary.time), arrived: arrivals.get(id)!, worth: retentionRank, summary },
-      ];
+      return [{ id, time: new Date(summary.time), arrived: arrivals.get(id)!, retentionRank, summary }];
     } catch (error) {
       if (!isObjectError(error)) throw error;
       unreadableIds.push(id);
@@ -89,14 +87,14 @@ export async function readSnapshotHistory(
   const presentSnapshots = unforgottenSnapshots.filter(({ id }) => !retiredKeySnapshotIds.has(id));
   return {
     present: presentSnapshots,
-    late: unforgottenSnapshots.filter(({ id }) => retiredKeySnapshotIds.has(id)),
+    retiredKeySnapshots: unforgottenSnapshots.filter(({ id }) => retiredKeySnapshotIds.has(id)),
     forgotten: datedSnapshots.filter(({ id }) => forgottenMarkers.has(id)),
     forgottenIds: new Set(forgottenMarkers.keys()),
     unreadable: unreadableIds,
-    pinned: new Set([...pinMarkers].filter(([, marker]) => isPinned(marker)).map(([id]) => id)),
+    pinned: new Set([...pinMarkers].filter(([, marker]) => isPinUnexpired(marker)).map(([id]) => id)),
     incomplete: incompleteIds,
-    last: findLastAcceptedHistory([...acceptedMarkers.values()]),
-    usual: estimateBackupInterval(presentSnapshots),
+    lastAccepted: findLastAcceptedHistory([...acceptedMarkers.values()]),
+    observedIntervalMs: estimateBackupInterval(presentSnapshots),
   };
 }
 
@@ -116,8 +114,8 @@ export async function findAlwaysKeptSnapshots(
   const ids = [...summariesById.keys()].sort();
   const latestSnapshot = await chooseLatestSnapshot({
     ids,
-    read: (id) => Promise.resolve(summariesById.get(id)),
-    now: () => store.storage.now().catch(() => new Date()),
+    readSnapshot: (id) => Promise.resolve(summariesById.get(id)),
+    readStoreClock: () => store.storage.now().catch(() => new Date()),
   });
   const keepReasonsById = new Map<string, KeepReason[]>();
   const addKeepReason = (id: string | undefined, reason: KeepReason): void => {
@@ -133,22 +131,23 @@ export async function findAlwaysKeptSnapshots(
     'newest',
   );
   addKeepReason(latestSnapshot?.id, 'newest');
-  addKeepReason(present.findLast(({ worth }) => worth === 2)?.id, 'newest-proven');
+  addKeepReason(present.findLast(({ retentionRank }) => retentionRank === 2)?.id, 'newest-proven');
   // Also keep the newest verified snapshot that is not an extra base snapshot, because `status` uses it to check the
   // backup schedule.
   addKeepReason(
-    present.findLast(({ worth, summary }) => worth === 2 && !isExtraBaseSnapshot(summary))?.id,
+    present.findLast(({ retentionRank, summary }) => retentionRank === 2 && !isExtraBaseSnapshot(summary))
+      ?.id,
     'newest-proven',
   );
   return keepReasonsById;
 }
 
 function findLastAcceptedHistory(markers: readonly Marker[]): Omit<AcceptedHistory, 'upTo'> | undefined {
-  const parsedMarkers = markers.flatMap(({ arrived, every }) => {
+  const parsedMarkers = markers.flatMap(({ arrived, every: intervalMs }) => {
     const arrivedAt = new Date(String(arrived));
     return Number.isNaN(+arrivedAt)
       ? []
-      : [{ arrived: arrivedAt, every: typeof every === 'number' ? every : undefined }];
+      : [{ arrived: arrivedAt, every: typeof intervalMs === 'number' ? intervalMs : undefined }];
   });
   return parsedMarkers.sort((a, b) => +a.arrived - +b.arrived).at(-1);
 }

@@ -36,11 +36,11 @@ export function computeRowColumns(rows: DecodedRows, hashRow?: HashRowInto): Row
   const columns = newRowColumns(rows.count);
   let buffer = new Uint8Array(0);
   for (let row = 0; row < rows.count; row++) {
-    const size = rows.size(row);
+    const size = rows.boltRowSize(row);
     if (size > buffer.length) buffer = new Uint8Array(size * 2);
-    rows.write(row, buffer, 0);
-    columns.main[row] = rows.main(row);
-    columns.sub[row] = rows.sub(row);
+    rows.writeBoltRow(row, buffer, 0);
+    columns.main[row] = rows.mainRevision(row);
+    columns.sub[row] = rows.subRevision(row);
     columns.tombstone[row] = rows.isTombstone(row) ? 1 : 0;
     setRowLengthAndChecksums(columns, row, buffer.subarray(0, size), hashRow);
   }

@@ -31,19 +31,19 @@ export const YOUNG_MERGE_THRESHOLD = 64;
  * rewriting its rows would pay for them twice. Young chunks are therefore rewritten only when so many small
  * ones accumulate that they bloat records and retrievals.
  *
- * @param isYoung receives a chunk's digest
+ * @param isWithinMinStorage receives a chunk's digest
  * @returns for each chunk, whether its live rows should be stored again as if they were new
  */
 export function chooseChunksToRewrite(
   chunkUses: readonly ChunkUse[],
   newBytes: number,
   policy: RewritePolicy,
-  isYoung: (digest: string) => boolean = () => false,
+  isWithinMinStorage: (digest: string) => boolean = () => false,
 ): boolean[] {
   const usedChunks = chunkUses.map((chunkUse, i) => ({ use: chunkUse, i })).filter(({ use }) => use.rows > 0);
   const shouldRewrite = chunkUses.map(() => false);
-  const matureChunks = usedChunks.filter(({ use }) => !isYoung(use.chunk.digest));
-  for (const { use, i } of matureChunks) {
+  const chunksPastMinStorage = usedChunks.filter(({ use }) => !isWithinMinStorage(use.chunk.digest));
+  for (const { use, i } of chunksPastMinStorage) {
     if (use.bytes < use.chunk.plainBytes * policy.minChunkLive) shouldRewrite[i] = true;
   }
 
@@ -51,14 +51,14 @@ export function chooseChunksToRewrite(
   // chunks cannot remove their dead rows.
   let liveBytes = newBytes;
   let totalBytes = newBytes;
-  for (const { use, i } of matureChunks) {
+  for (const { use, i } of chunksPastMinStorage) {
     liveBytes += use.bytes;
     totalBytes += shouldRewrite[i] ? use.bytes : use.chunk.plainBytes;
   }
-  const deadestFirst = matureChunks
+  const chunksByLiveRatio = chunksPastMinStorage
     .filter(({ i }) => !shouldRewrite[i])
     .sort((a, b) => a.use.bytes / a.use.chunk.plainBytes - b.use.bytes / b.use.chunk.plainBytes);
-  for (const { use, i } of deadestFirst) {
+  for (const { use, i } of chunksByLiveRatio) {
     if (liveBytes >= totalBytes * policy.minTotalLive) break;
     shouldRewrite[i] = true;
     totalBytes -= use.chunk.plainBytes - use.bytes;
@@ -73,9 +73,9 @@ export function chooseChunksToRewrite(
     for (const index of chooseIndexesForSizeTieredMerge(sizes, policy.chunkBytes / 2, minItemsToMerge))
       shouldRewrite[smallChunks[index]!.i] = true;
   };
-  markSmallChunksForMerge(matureChunks);
+  markSmallChunksForMerge(chunksPastMinStorage);
   markSmallChunksForMerge(
-    usedChunks.filter(({ use }) => isYoung(use.chunk.digest)),
+    usedChunks.filter(({ use }) => isWithinMinStorage(use.chunk.digest)),
     YOUNG_MERGE_THRESHOLD,
   );
   return shouldRewrite;

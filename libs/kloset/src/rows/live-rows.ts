@@ -26,7 +26,7 @@ interface Cursor {
   readonly chunk: number;
   readonly rows: RowColumns;
   readonly live: Uint8Array | undefined;
-  at: number;
+  rowIndex: number;
 }
 
 /**
@@ -69,17 +69,17 @@ export async function* iterateLiveRows(
         chunk: nextChunk.i,
         rows: await sectionLoader.open(nextChunk.chunk),
         live: nextChunk.chunk.live,
-        at: -1,
+        rowIndex: -1,
       };
       advanceToLiveRow(cursor);
-      if (cursor.at < cursor.rows.count) activeCursors.add(cursor);
+      if (cursor.rowIndex < cursor.rows.count) activeCursors.add(cursor);
       continue;
     }
     firstCursor = firstCursor!;
     const secondCursor = activeCursors.peekSecondMin();
     if (secondCursor !== undefined && !cursorPrecedes(firstCursor, secondCursor))
       throw duplicateRowError(firstCursor, chunks[firstCursor.chunk]!);
-    while (firstCursor.at < firstCursor.rows.count) {
+    while (firstCursor.rowIndex < firstCursor.rows.count) {
       if (secondCursor !== undefined && !cursorPrecedes(firstCursor, secondCursor)) break;
       if (nextChunk !== undefined && !isBeforeChunk(firstCursor, nextChunk.chunk)) break;
       copyRow(firstCursor, block);
@@ -89,7 +89,7 @@ export async function* iterateLiveRows(
         block.count = 0;
       }
     }
-    if (firstCursor.at < firstCursor.rows.count) activeCursors.siftDownMin();
+    if (firstCursor.rowIndex < firstCursor.rows.count) activeCursors.siftDownMin();
     else activeCursors.removeMin();
   }
   if (block.count > 0) yield block;
@@ -157,27 +157,36 @@ function addTableDigestToError(error: unknown, table: string): unknown {
 
 /** Moves to the next live row. */
 function advanceToLiveRow(cursor: Cursor): void {
-  cursor.at++;
+  cursor.rowIndex++;
   const { live: liveMap } = cursor;
   if (liveMap === undefined) return;
-  while (cursor.at < cursor.rows.count && !isLive(liveMap, cursor.at)) cursor.at++;
+  while (cursor.rowIndex < cursor.rows.count && !isLive(liveMap, cursor.rowIndex)) cursor.rowIndex++;
 }
 
 /** Returns the error for two rows with the same revision. etcd never writes such rows, and the merge could not order them. */
-function duplicateRowError({ rows, at }: Cursor, { table, digest }: RowChunk): KlosetStoreError {
+function duplicateRowError({ rows, rowIndex }: Cursor, { table, digest }: RowChunk): KlosetStoreError {
   return new KlosetStoreError(
     'object.malformed',
-    `the row of revision ${rows.main[at]!}/${rows.sub[at]!} is in chunk ${digest} and also in another chunk`,
+    `the row of revision ${rows.main[rowIndex]!}/${rows.sub[rowIndex]!} is in chunk ${digest} and also in another chunk`,
     { context: { table, chunk: digest } },
   );
 }
 
 function cursorPrecedes(a: Cursor, b: Cursor): boolean {
-  return compareRevisions(a.rows.main[a.at]!, a.rows.sub[a.at]!, b.rows.main[b.at]!, b.rows.sub[b.at]!) < 0;
+  return (
+    compareRevisions(
+      a.rows.main[a.rowIndex]!,
+      a.rows.sub[a.rowIndex]!,
+      b.rows.main[b.rowIndex]!,
+      b.rows.sub[b.rowIndex]!,
+    ) < 0
+  );
 }
 
 function isBeforeChunk(a: Cursor, chunk: RowChunk): boolean {
-  return compareRevisions(a.rows.main[a.at]!, a.rows.sub[a.at]!, chunk.firstMain, chunk.firstSub) < 0;
+  return (
+    compareRevisions(a.rows.main[a.rowIndex]!, a.rows.sub[a.rowIndex]!, chunk.firstMain, chunk.firstSub) < 0
+  );
 }
 
 function compareRevisions(mainA: number, subA: number, mainB: number, subB: number): number {
@@ -185,7 +194,7 @@ function compareRevisions(mainA: number, subA: number, mainB: number, subB: numb
 }
 
 function copyRow(from: Cursor, to: StoredRows & { count: number }): void {
-  const { rows, at: rowIndex } = from;
+  const { rows, rowIndex } = from;
   const i = to.count++;
   to.main[i] = rows.main[rowIndex]!;
   to.sub[i] = rows.sub[rowIndex]!;

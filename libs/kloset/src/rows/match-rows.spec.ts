@@ -21,7 +21,7 @@ import { matchRowsAgainstParent, iterateNoRows } from './match-rows.ts';
 /** Converts columns to the row sequence that a scan produces. */
 function scanned(columns: RowColumns): RowSequence {
   const log = new RowLog({
-    openSpill: () => {
+    openSpillFile: () => {
       throw new Error('so few rows need no spill file');
     },
   });

@@ -39,13 +39,13 @@ export async function* matchRowsAgainstParent(
   let hashes: Uint32Array = new Uint32Array(0);
   let indexInBlock = 0;
   const readNextBlock = async (): Promise<void> => {
-    const step = await blocks.next();
+    const iteratorResult = await blocks.next();
     indexInBlock = 0;
-    if (step.done === true) {
+    if (iteratorResult.done === true) {
       block = undefined;
       return;
     }
-    block = step.value;
+    block = iteratorResult.value;
     hashes = new Uint32Array(block.hash.buffer, block.hash.byteOffset, block.hash.length / 4);
   };
   await readNextBlock();
@@ -88,13 +88,13 @@ function isSameRow(
   rowOffset: number,
   block: StoredRows,
   hashes: Uint32Array,
-  at: number,
+  blockRowIndex: number,
 ): boolean {
-  const hashOffset = at * 4;
+  const hashOffset = blockRowIndex * 4;
   return (
-    block.length[at] === u32[rowOffset + LENGTH] &&
-    block.crc[at] === u32[rowOffset + CRC] &&
-    block.tombstone[at] === (u32[rowOffset + FLAGS]! & FLAG_TOMBSTONE) &&
+    block.length[blockRowIndex] === u32[rowOffset + LENGTH] &&
+    block.crc[blockRowIndex] === u32[rowOffset + CRC] &&
+    block.tombstone[blockRowIndex] === (u32[rowOffset + FLAGS]! & FLAG_TOMBSTONE) &&
     hashes[hashOffset] === u32[rowOffset + HASH] &&
     hashes[hashOffset + 1] === u32[rowOffset + HASH + 1] &&
     hashes[hashOffset + 2] === u32[rowOffset + HASH + 2] &&

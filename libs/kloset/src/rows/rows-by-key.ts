@@ -41,7 +41,7 @@ export interface KeyRow {
  * Yields a snapshot's live rows by key and then by revision, by merging its chunks. The yielded objects are
  * reused, so each is valid only until the next one.
  *
- * Raw rows have no decoded key and are skipped; `onRaw` is called for each. An empty row, which a restore
+ * Raw rows have no decoded key and are skipped; `onUndecodedRow` is called for each. An empty row, which a restore
  * with a revision bump leaves behind, is skipped silently.
  *
  * @throws KlosetStoreError `object.malformed`
@@ -49,19 +49,19 @@ export interface KeyRow {
 export function* iterateRowsByKey(
   chunks: readonly IndexedChunk[],
   { from = '', to }: KeyBounds = {},
-  onRaw?: () => void,
+  onUndecodedRow?: () => void,
 ): Generator<KeyRow> {
-  const start = Buffer.from(from, 'latin1');
-  const end = to === undefined ? undefined : Buffer.from(to, 'latin1');
+  const startKey = Buffer.from(from, 'latin1');
+  const endKey = to === undefined ? undefined : Buffer.from(to, 'latin1');
   const loserTree = new LoserTree(
     chunks
-      .map((chunk, at) => new Cursor(chunk, at, onRaw))
-      .filter((cursor) => cursor.next() !== ENDED && cursor.skipTo(start)),
+      .map((chunk, at) => new Cursor(chunk, at, onUndecodedRow))
+      .filter((cursor) => cursor.next() !== ENDED && cursor.skipTo(startKey)),
   );
   let previousKeySize = ENDED;
   for (let run = loserTree.smallestRun; run !== undefined; run = loserTree.smallestRun) {
     run.isNewKey = run.keySize !== previousKeySize || loserTree.sharedPrefixLength !== previousKeySize;
-    if (run.isNewKey && end !== undefined && !isKeyBefore(run, end)) return;
+    if (run.isNewKey && endKey !== undefined && !isKeyBefore(run, endKey)) return;
     previousKeySize = run.keySize;
     yield run;
     loserTree.replayAfterAdvance(run.next());
@@ -103,40 +103,40 @@ class Cursor implements KeyRow, KeyRun {
   sub = 0;
   /** The current row's index in the chunk's stored order. */
   at = -1;
-  readonly #walk: RowCursor;
+  readonly #rowCursor: RowCursor;
   readonly #live: Uint8Array | undefined;
   /** Each row's index in revision order, which the live map uses. */
   readonly #ranks: Uint32Array | undefined;
-  readonly #onRaw: (() => void) | undefined;
+  readonly #onUndecodedRow: (() => void) | undefined;
 
-  constructor({ index, live }: IndexedChunk, chunk: number, onRaw: (() => void) | undefined) {
+  constructor({ index, live }: IndexedChunk, chunk: number, onUndecodedRow: (() => void) | undefined) {
     this.chunk = chunk;
-    this.#walk = new RowCursor(index);
+    this.#rowCursor = new RowCursor(index);
     this.#live = live;
     this.#ranks = live === undefined ? undefined : computeRevisionRanks(index);
-    this.#onRaw = onRaw;
+    this.#onUndecodedRow = onUndecodedRow;
   }
 
   get key(): string {
     return this.keyBytes.toString('latin1', 0, this.keySize);
   }
   get isTombstone(): boolean {
-    return (this.#walk.flags & ROW_TOMBSTONE) !== 0;
+    return (this.#rowCursor.flags & ROW_TOMBSTONE) !== 0;
   }
   get createRevision(): number {
-    return this.#walk.createRevision;
+    return this.#rowCursor.createRevision;
   }
   get version(): number {
-    return this.#walk.version;
+    return this.#rowCursor.version;
   }
   get lease(): bigint {
-    return this.#walk.lease;
+    return this.#rowCursor.lease;
   }
   get valueStart(): number {
-    return this.#walk.valueStart;
+    return this.#rowCursor.valueStart;
   }
   get valueEnd(): number {
-    return this.#walk.valueEnd;
+    return this.#rowCursor.valueEnd;
   }
 
   /**
@@ -144,18 +144,18 @@ class Cursor implements KeyRow, KeyRun {
    * @returns the length of the prefix that its key shares with the previous one, or `ENDED`
    */
   next(): number {
-    const walk = this.#walk;
+    const rowCursor = this.#rowCursor;
     let commonLength = this.keySize;
-    while (walk.next()) {
+    while (rowCursor.next()) {
       this.at++;
-      if (walk.isNewKey) commonLength = Math.min(commonLength, this.#decodePrefixCompressedKey());
+      if (rowCursor.isNewKey) commonLength = Math.min(commonLength, this.#decodePrefixCompressedKey());
       if (this.#live !== undefined && !isLive(this.#live, this.#ranks![this.at]!)) continue;
-      if (walk.flags & ROW_RAW) {
-        if (walk.valueEnd > walk.valueStart) this.#onRaw?.();
+      if (rowCursor.flags & ROW_RAW) {
+        if (rowCursor.valueEnd > rowCursor.valueStart) this.#onUndecodedRow?.();
         continue;
       }
-      this.main = walk.main;
-      this.sub = walk.sub;
+      this.main = rowCursor.main;
+      this.sub = rowCursor.sub;
       return commonLength;
     }
     return ENDED;
@@ -168,26 +168,26 @@ class Cursor implements KeyRow, KeyRun {
   }
 
   #decodePrefixCompressedKey(): number {
-    const walk = this.#walk;
-    const [previousSize, size] = [this.keySize, walk.shared + walk.restSize];
+    const rowCursor = this.#rowCursor;
+    const [previousSize, size] = [this.keySize, rowCursor.sharedPrefixLength + rowCursor.keySuffixLength];
     if (size > this.keyBytes.length) {
       const grownKey = Buffer.allocUnsafe(size * 2);
       this.keyBytes.copy(grownKey, 0, 0, previousSize);
       this.keyBytes = grownKey;
     }
     this.keySize = size;
-    return walk.advanceKey(this.keyBytes, previousSize);
+    return rowCursor.overwriteWithCurrentKey(this.keyBytes, previousSize);
   }
 }
 
 function computeRevisionRanks(index: Uint8Array): Uint32Array {
-  const walk = new RowCursor(index);
-  const { count } = walk;
+  const rowCursor = new RowCursor(index);
+  const { count } = rowCursor;
   const mainRevisions = new Float64Array(count);
   const subRevisions = new Uint32Array(count);
-  for (let i = 0; walk.next(); i++) {
-    mainRevisions[i] = walk.main;
-    subRevisions[i] = walk.sub;
+  for (let i = 0; rowCursor.next(); i++) {
+    mainRevisions[i] = rowCursor.main;
+    subRevisions[i] = rowCursor.sub;
   }
   const order = Uint32Array.from({ length: count }, (_, i) => i).sort(
     (a, b) => mainRevisions[a]! - mainRevisions[b]! || subRevisions[a]! - subRevisions[b]!,
@@ -224,24 +224,24 @@ class LoserTree<Run extends KeyRun> {
    * Index 0 is the winner, and index `n` the loser of match `n`. The inputs of match `n` are `2n` and `2n +
    * 1`; higher indexes denote the runs.
    */
-  readonly #places: Int32Array;
+  readonly #runIndexByNode: Int32Array;
 
   /** @param runs each positioned at its first row */
   constructor(runs: readonly Run[]) {
     this.#runs = runs;
     this.#commonLengths = new Int32Array(runs.length);
-    this.#places = new Int32Array(Math.max(1, runs.length));
-    this.#places[0] = this.#buildSubtreeAndGetWinner(1);
+    this.#runIndexByNode = new Int32Array(Math.max(1, runs.length));
+    this.#runIndexByNode[0] = this.#buildSubtreeAndGetWinner(1);
   }
 
   /** Undefined when all runs are exhausted. */
   get smallestRun(): Run | undefined {
-    return this.sharedPrefixLength === ENDED ? undefined : this.#runs[this.#places[0]!];
+    return this.sharedPrefixLength === ENDED ? undefined : this.#runs[this.#runIndexByNode[0]!];
   }
 
   /** The length of the prefix that the smallest key shares with the previous smallest key. */
   get sharedPrefixLength(): number {
-    return this.#commonLengths[this.#places[0]!] ?? ENDED;
+    return this.#commonLengths[this.#runIndexByNode[0]!] ?? ENDED;
   }
 
   /**
@@ -249,29 +249,29 @@ class LoserTree<Run extends KeyRun> {
    * @param commonLength the length of the prefix that its old and new keys share, or {@link ENDED}
    */
   replayAfterAdvance(commonLength: number): void {
-    const places = this.#places;
+    const runIndexByNode = this.#runIndexByNode;
     const commonLengths = this.#commonLengths;
-    let winner = places[0]!;
+    let winner = runIndexByNode[0]!;
     commonLengths[winner] = commonLength;
-    for (let match = (commonLengths.length + winner) >>> 1; match > 0; match >>>= 1) {
-      const opponent = places[match]!;
+    for (let nodeIndex = (commonLengths.length + winner) >>> 1; nodeIndex > 0; nodeIndex >>>= 1) {
+      const opponent = runIndexByNode[nodeIndex]!;
       if (this.#runPrecedes(winner, opponent)) continue;
-      places[match] = winner;
+      runIndexByNode[nodeIndex] = winner;
       winner = opponent;
     }
-    places[0] = winner;
+    runIndexByNode[0] = winner;
   }
 
-  #buildSubtreeAndGetWinner(match: number): number {
-    const count = this.#runs.length;
-    if (match >= count) return match - count;
+  #buildSubtreeAndGetWinner(nodeIndex: number): number {
+    const runCount = this.#runs.length;
+    if (nodeIndex >= runCount) return nodeIndex - runCount;
     const [leftWinner, rightWinner] = [
-      this.#buildSubtreeAndGetWinner(2 * match),
-      this.#buildSubtreeAndGetWinner(2 * match + 1),
+      this.#buildSubtreeAndGetWinner(2 * nodeIndex),
+      this.#buildSubtreeAndGetWinner(2 * nodeIndex + 1),
     ];
-    const isFirst = this.#runPrecedes(leftWinner, rightWinner);
-    this.#places[match] = isFirst ? rightWinner : leftWinner;
-    return isFirst ? leftWinner : rightWinner;
+    const leftPrecedes = this.#runPrecedes(leftWinner, rightWinner);
+    this.#runIndexByNode[nodeIndex] = leftPrecedes ? rightWinner : leftWinner;
+    return leftPrecedes ? leftWinner : rightWinner;
   }
 
   #runPrecedes(a: number, b: number): boolean {
@@ -288,11 +288,13 @@ class LoserTree<Run extends KeyRun> {
     const { keyBytes: rightKey, keySize: rightSize } = rightRun;
     const maxLength = Math.min(leftSize, rightSize);
     const sharedLength = computeSharedPrefixLength(leftKey, rightKey, maxLength, from);
-    let isFirst: boolean;
-    if (sharedLength < maxLength) isFirst = leftKey[sharedLength]! < rightKey[sharedLength]!;
-    else if (leftSize !== rightSize) isFirst = leftSize < rightSize;
-    else isFirst = leftRun.main === rightRun.main ? leftRun.sub < rightRun.sub : leftRun.main < rightRun.main;
-    this.#commonLengths[isFirst ? b : a] = sharedLength;
-    return isFirst;
+    let leftPrecedes: boolean;
+    if (sharedLength < maxLength) leftPrecedes = leftKey[sharedLength]! < rightKey[sharedLength]!;
+    else if (leftSize !== rightSize) leftPrecedes = leftSize < rightSize;
+    else
+      leftPrecedes =
+        leftRun.main === rightRun.main ? leftRun.sub < rightRun.sub : leftRun.main < rightRun.main;
+    this.#commonLengths[leftPrecedes ? b : a] = sharedLength;
+    return leftPrecedes;
   }
 }

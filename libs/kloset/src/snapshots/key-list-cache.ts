@@ -89,7 +89,7 @@ export async function readChunkIndexSection(
       return decryptKeySection(cachedBytes);
     } catch (error) {
       rethrowKeyError(error);
-      await store.cache?.forget(cacheName);
+      await store.cache?.evict(cacheName);
     }
   }
   try {

@@ -27,11 +27,11 @@ async function ask(samples: readonly Sample[], now = NOW) {
   let clocks = 0;
   const latest = await chooseLatestSnapshot({
     ids: [...byId.keys()].sort(),
-    read(id) {
+    readSnapshot(id) {
       read.push(id);
       return Promise.resolve(byId.get(id));
     },
-    now() {
+    readStoreClock() {
       clocks++;
       return Promise.resolve(new Date(now));
     },

@@ -17,9 +17,9 @@ interface LatestInput {
   /** The sorted snapshot ids of one cluster. */
   readonly ids: readonly string[];
   /** Returns undefined if the record cannot be read. */
-  readonly read: (id: string) => Promise<DatedSnapshot | undefined>;
+  readonly readSnapshot: (id: string) => Promise<DatedSnapshot | undefined>;
   /** The store's clock. It is called only if a snapshot is in the future according to the local clock. */
-  readonly now: () => Promise<Date>;
+  readonly readStoreClock: () => Promise<Date>;
 }
 
 /** The tolerated skew between the clock of a backup host and the store's clock. */
@@ -40,16 +40,20 @@ const MAX_RECORDS_READ = 16;
  *
  * @returns undefined if no snapshot is eligible
  */
-export async function chooseLatestSnapshot({ ids, read, now }: LatestInput): Promise<Latest | undefined> {
+export async function chooseLatestSnapshot({
+  ids,
+  readSnapshot,
+  readStoreClock,
+}: LatestInput): Promise<Latest | undefined> {
   const records = new Map<string, Promise<DatedSnapshot | undefined>>();
   const readMemoized = (id: string): Promise<DatedSnapshot | undefined> => {
-    const record = records.get(id) ?? read(id);
+    const record = records.get(id) ?? readSnapshot(id);
     records.set(id, record);
     return record;
   };
   const eligibleIds = ids.filter((id) => !isBackdatedId(id));
   const completeIds = await dropTruncatedImports(eligibleIds, readMemoized);
-  const latestSnapshot = await findLatestByTime(completeIds, readMemoized, now);
+  const latestSnapshot = await findLatestByTime(completeIds, readMemoized, readStoreClock);
   if (latestSnapshot === undefined || completeIds.length === eligibleIds.length) return latestSnapshot;
   const warning = `${eligibleIds.at(-1)!} was imported from a truncated file: the latest snapshot is ${latestSnapshot.id}`;
   return { ...latestSnapshot, doubt: latestSnapshot.doubt ?? warning };
@@ -61,7 +65,7 @@ export async function chooseLatestSnapshot({ ids, read, now }: LatestInput): Pro
  */
 async function dropTruncatedImports(
   ids: readonly string[],
-  readDated: LatestInput['read'],
+  readDated: LatestInput['readSnapshot'],
 ): Promise<readonly string[]> {
   if (ids.length < 2) return ids;
   for (let end = ids.length; end > 0 && end > ids.length - MAX_RECORDS_READ; end--) {
@@ -76,8 +80,8 @@ async function dropTruncatedImports(
 
 async function findLatestByTime(
   ids: readonly string[],
-  readDated: LatestInput['read'],
-  now: LatestInput['now'],
+  readDated: LatestInput['readSnapshot'],
+  now: LatestInput['readStoreClock'],
 ): Promise<Latest | undefined> {
   const lastId = ids.at(-1);
   if (lastId === undefined) return undefined;
@@ -111,7 +115,7 @@ async function findFirstFutureIndex(ids: readonly string[], now: () => Promise<D
  */
 async function chooseNewerOfLastTwoSnapshots(
   ids: readonly string[],
-  readDated: LatestInput['read'],
+  readDated: LatestInput['readSnapshot'],
 ): Promise<Latest> {
   const [previousId, id] = ids.length > 1 ? [ids.at(-2)!, ids.at(-1)!] : [undefined, ids[0]!];
   if (previousId === undefined) return { id };
@@ -164,10 +168,10 @@ async function chooseNewerOfLastTwoSnapshots(
 async function wasTakenAfterFutureDatedSnapshots(
   past: readonly string[],
   future: readonly string[],
-  readDated: LatestInput['read'],
+  readDated: LatestInput['readSnapshot'],
 ): Promise<boolean> {
-  const firstSnapshot = await readDated(future[0]!);
-  const parent = firstSnapshot?.copiedFrom === undefined ? firstSnapshot?.parent : undefined;
+  const firstFutureSnapshot = await readDated(future[0]!);
+  const parent = firstFutureSnapshot?.copiedFrom === undefined ? firstFutureSnapshot?.parent : undefined;
   const parentIndex = parent === undefined ? -1 : past.indexOf(parent);
   // Skip the parent of the first future-dated snapshot and all snapshots before that parent. They are older, because
   // they existed before the clock went wrong.
@@ -179,11 +183,11 @@ async function wasTakenAfterFutureDatedSnapshots(
     const candidate = await readDated(id);
     if (candidate?.source !== 'cluster') continue;
     if (parentIndex !== -1) return true;
-    const newestSnapshot = future.length === 1 ? firstSnapshot : await readDated(future.at(-1)!);
+    const lastFutureSnapshot = future.length === 1 ? firstFutureSnapshot : await readDated(future.at(-1)!);
     return (
-      newestSnapshot !== undefined &&
-      isSameEtcdCluster(candidate, newestSnapshot) &&
-      candidate.revision >= newestSnapshot.revision
+      lastFutureSnapshot !== undefined &&
+      isSameEtcdCluster(candidate, lastFutureSnapshot) &&
+      candidate.revision >= lastFutureSnapshot.revision
     );
   }
   return false;

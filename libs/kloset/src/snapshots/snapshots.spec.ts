@@ -50,7 +50,7 @@ describe('finding a snapshot', () => {
     expect(await find('20261124T190000000Z-AAAA')).toBe(A);
     expect(await find(B)).toBe(B);
     const { cluster } = await findSnapshot(test.store, test.ring, A, 'prod');
-    expect(cluster.id).toBe(test.ring.clusterIdOf('prod'));
+    expect(cluster.id).toBe(test.ring.getClusterId('prod'));
   });
 
   it('lists the candidates for an ambiguous prefix', async () => {
@@ -131,7 +131,7 @@ describe('finding a snapshot', () => {
 
   it('returns an unreadable snapshot instead of silently using an older one', async () => {
     await put('prod', A, B);
-    await damageObject(test.folder, snapshotRecordName(test.ring.clusterIdOf('prod'), B), (bytes) =>
+    await damageObject(test.folder, snapshotRecordName(test.ring.getClusterId('prod'), B), (bytes) =>
       flipBit(bytes, 60),
     );
     expect(await find('latest')).toBe(B);
@@ -148,13 +148,13 @@ describe('listing snapshots', () => {
     expect(list.snapshots.map(({ summary }) => summary.cluster)).toEqual(['test', 'prod', 'test', 'prod']);
     expect(list.unreadable).toEqual([]);
 
-    const prod = test.ring.clusterIdOf('prod');
+    const prod = test.ring.getClusterId('prod');
     await damageObject(test.folder, snapshotRecordName(prod, B), (bytes) => flipBit(bytes, 60));
     // This simulates a record that was renamed or copied from another snapshot.
     await damageObject(test.folder, snapshotRecordName(prod, D), () => undefined);
     await test.storage.put(
       snapshotRecordName(prod, D),
-      await test.storage.get(snapshotRecordName(test.ring.clusterIdOf('test'), A)),
+      await test.storage.get(snapshotRecordName(test.ring.getClusterId('test'), A)),
     );
     const damaged = await listSnapshots(all);
     expect(damaged.snapshots.map(({ summary }) => summary.id)).toEqual([A, C]);

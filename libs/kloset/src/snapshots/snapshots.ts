@@ -19,7 +19,7 @@ import {
   arrivedAfterEpochEnd,
   classifyRetiredKeyWrite,
   type LateArrival,
-  excludeRetiredKeySnapshots,
+  dropTrailingRetiredKeySnapshots,
 } from '../keys/late-writes-with-retired-keys.ts';
 import { type Latest, chooseLatestSnapshot } from './latest.ts';
 import {
@@ -30,7 +30,7 @@ import {
   readIncompleteMarker,
   withoutChunks,
 } from '../damage/snapshot-losses.ts';
-import { isPinned, readValidMarkers } from '../markers/markers.ts';
+import { isPinUnexpired, readValidMarkers } from '../markers/markers.ts';
 import {
   applyReplacementsToMap,
   readActiveReplacements,
@@ -102,7 +102,7 @@ export async function listSnapshots(
             cluster,
             summary,
             ...(lateArrival !== undefined && { late: lateArrival }),
-            isPinned: marker !== undefined && isPinned(marker),
+            isPinned: marker !== undefined && isPinUnexpired(marker),
             isIncomplete: incompleteIds.has(id),
           });
         } catch (error) {
@@ -154,7 +154,7 @@ export async function findLatestSnapshot(
     if (content !== undefined) contents.set(id, content);
     return content;
   };
-  const checkLateArrival = async (id: string): Promise<LateArrival | undefined> => {
+  const classifyLateArrival = async (id: string): Promise<LateArrival | undefined> => {
     const arrivedAt = arrivals.get(id);
     // A record that was written before any epoch ended cannot be late, so it is not read here.
     const mayUseRetiredKey =
@@ -162,13 +162,15 @@ export async function findLatestSnapshot(
     const content = mayUseRetiredKey ? await loadContent(id) : undefined;
     return content && classifyRetiredKeyWrite(ring, content.record.epoch, id, arrivedAt);
   };
-  const eligibleSnapshots = await excludeRetiredKeySnapshots(ids, checkLateArrival);
+  const eligibleSnapshots = await dropTrailingRetiredKeySnapshots(ids, classifyLateArrival);
   const latestSnapshot = await chooseLatestSnapshot({
     ids: eligibleSnapshots.ids,
-    read: async (id) =>
-      eligibleSnapshots.counts(await checkLateArrival(id)) ? (await loadContent(id))?.summary : undefined,
+    readSnapshot: async (id) =>
+      eligibleSnapshots.isEligibleAsLatest(await classifyLateArrival(id))
+        ? (await loadContent(id))?.summary
+        : undefined,
     // Some backends need write permission to read their clock, so fall back to the local clock.
-    now: () => cluster.store.storage.now().catch(() => new Date()),
+    readStoreClock: () => cluster.store.storage.now().catch(() => new Date()),
   });
   return (
     latestSnapshot && {
@@ -207,7 +209,7 @@ export async function readSnapshotWithRepairs(
   isLossAllowed = false,
 ): Promise<ResolvedSnapshot> {
   const snapshot = await applyRepairs(cluster, id, content ?? (await readSnapshot(cluster, id)), markers);
-  if (snapshot.loss !== undefined && !isLossAllowed) throw incompleteError(id, snapshot.loss);
+  if (snapshot.loss !== undefined && !isLossAllowed) throw incompleteSnapshotError(id, snapshot.loss);
   return snapshot;
 }
 
@@ -265,7 +267,7 @@ export async function readIncompleteIds(
   return new Set(stillIncompleteIds.flat());
 }
 
-function incompleteError(id: string, loss: Loss): KlosetStoreError {
+function incompleteSnapshotError(id: string, loss: Loss): KlosetStoreError {
   return new KlosetStoreError(
     'snapshot.incomplete',
     `snapshot ${id} has permanently lost ${describeLoss(loss)}`,

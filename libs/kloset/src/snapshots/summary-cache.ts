@@ -8,7 +8,7 @@ import { decryptSummary, parseSnapshotRecord } from '../objects/snapshot-record.
 import { decryptMetadata, type MetadataKeyAndContext, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { type Cluster, type ClusterListing, RECORD_BYTES } from '../cluster/cluster-folder.ts';
 import { readObject } from '../store/read-object.ts';
-import { readOnce, type SummaryWithEpoch } from '../store/read-memo.ts';
+import { readThroughMemo, type SummaryWithEpoch } from '../store/read-memo.ts';
 
 /**
  * Listing snapshots needs only the summary of each record. The local cache keeps all summaries of a cluster
@@ -57,7 +57,7 @@ export async function withSummaryCache<T>(
       return cachedSummary;
     }
     if (indexedSummaries?.has(id) === true) return indexedSummaries.get(id)!;
-    const cacheEntry = await readOnce(store, `summary ${name} ${modifiedAt}`, () =>
+    const cacheEntry = await readThroughMemo(store, `summary ${name} ${modifiedAt}`, () =>
       readObject(store, name, RECORD_BYTES, (bytes) => {
         const record = parseSnapshotRecord(bytes, name);
         const summary = decryptSummary(ring, folder, id, record, name);

@@ -29,7 +29,7 @@ export function forgedCluster(
   pretended: string,
 ): Cluster {
   const ring = forgedRing(bundle, cluster, pretended);
-  return clusterById(store, ring, ring.clusterIdOf(pretended));
+  return clusterById(store, ring, ring.getClusterId(pretended));
 }
 
 /** Writes a record that needs no objects, and returns its object name. */

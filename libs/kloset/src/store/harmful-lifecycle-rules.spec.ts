@@ -15,7 +15,7 @@ const FREEZES: LifecycleRule = { ...EXPIRES, does: 'move', storageClass: 'GLACIE
 async function listRuleWarnings(rule: Partial<LifecycleRule>, chunkClass?: string): Promise<string[]> {
   const storage = {
     cold: { chunkClass },
-    lifecycle: { rules: () => Promise.resolve([{ ...EXPIRES, ...rule }]) },
+    lifecycle: { readRules: () => Promise.resolve([{ ...EXPIRES, ...rule }]) },
   } as unknown as Storage;
   const found = (await findHarmfulRules(storage))!;
   return found.map(({ isFatal, message }) => {

@@ -58,8 +58,8 @@ export async function findHarmfulRules(
   storage: Storage,
   signal?: AbortSignal,
 ): Promise<readonly HarmfulRule[] | undefined> {
-  const rules = storage.lifecycle === undefined ? [] : await storage.lifecycle.rules({ signal });
-  return rules?.flatMap((rule) => assessRule(rule, storage));
+  const rules = storage.lifecycle === undefined ? [] : await storage.lifecycle.readRules({ signal });
+  return rules?.flatMap((rule) => describeRuleIfHarmful(rule, storage));
 }
 
 /**
@@ -85,35 +85,40 @@ export async function requireNoFatalLifecycleRules(
   );
 }
 
-function assessRule(rule: LifecycleRule, { cold }: Pick<Storage, 'cold'>): HarmfulRule[] {
-  const { id, does, storageClass, afterDays } = rule;
-  if (does === 'move' && !isFrozenClass(storageClass) && rule.mayFreeze !== true) return [];
-  const affectedObjects = new Set(
+function describeRuleIfHarmful(
+  rule: LifecycleRule,
+  { cold: coldStorage }: Pick<Storage, 'cold'>,
+): HarmfulRule[] {
+  const { id, does: action, storageClass, afterDays } = rule;
+  if (action === 'move' && !isFrozenClass(storageClass) && rule.mayFreeze !== true) return [];
+  const affectedObjectKinds = new Set(
     NEEDED_OBJECTS.filter(
       ({ name, maxBytes }) => canPatternStartWith(name, rule.prefix) && rule.minBytes <= maxBytes,
     ).map(({ what }) => what),
   );
   // If the store URL selects a cold class for chunks, the owner wants them archived.
-  if (does === 'move' && isFrozenClass(cold?.chunkClass)) affectedObjects.delete('chunks');
-  if (affectedObjects.size === 0) return [];
-  const affectedText = [...affectedObjects].join(', ');
+  if (action === 'move' && isFrozenClass(coldStorage?.chunkClass)) affectedObjectKinds.delete('chunks');
+  if (affectedObjectKinds.size === 0) return [];
+  const affectedText = [...affectedObjectKinds].join(', ');
   // In the access tiers of INTELLIGENT_TIERING, each read restarts the period.
   const unreadSuffix = storageClass?.endsWith('_ACCESS') === true ? ' without being read' : '';
   const timePhrase = afterDays === 0 ? 'on a certain date' : `after ${afterDays} days${unreadSuffix}`;
   const ruleName = `The lifecycle rule ${JSON.stringify(id)} of the bucket`;
-  if (does === 'delete') {
+  if (action === 'delete') {
     const message = `${ruleName} deletes ${affectedText} ${timePhrase}. Data is deduplicated, so even the newest snapshot needs the oldest of these objects. Remove the rule or exclude the store from it.`;
-    return [{ rule: id, does, afterDays, message, isFatal: true }];
+    return [{ rule: id, does: action, afterDays, message, isFatal: true }];
   }
   if (rule.mayFreeze === true) {
     const message = `${ruleName} moves ${affectedText} to ${storageClass!} ${timePhrase}. If the bucket archives unread objects in that class, backups and restores will fail later. Checking this requires the permission s3:GetIntelligentTieringConfiguration.`;
     return [{ rule: id, does: 'freeze', afterDays, message, isFatal: false }];
   }
-  const onlyChunks = affectedObjects.size === 1 && affectedObjects.has('chunks');
-  const message = onlyChunks
+  const affectsOnlyChunks = affectedObjectKinds.size === 1 && affectedObjectKinds.has('chunks');
+  const message = affectsOnlyChunks
     ? `${ruleName} moves chunks to ${storageClass!} ${timePhrase}. Restoring any snapshot, even the newest, then requires a thaw first.`
     : `${ruleName} moves ${affectedText} to ${storageClass!} ${timePhrase}, where they cannot be read, so backups and listings will fail. Limit the rule to chunks or, better, remove it and set chunk-class in the store URL.`;
-  return [{ rule: id, does: 'freeze', afterDays, message, isFatal: !onlyChunks || afterDays < EARLY_DAYS }];
+  return [
+    { rule: id, does: 'freeze', afterDays, message, isFatal: !affectsOnlyChunks || afterDays < EARLY_DAYS },
+  ];
 }
 
 function canPatternStartWith(pattern: string, prefix: string): boolean {

@@ -63,7 +63,7 @@ async function putLinked(names: readonly string[], bytes: readonly Uint8Array[])
 
 /** Forges a record. This needs no key, because the list of needed objects is not encrypted. */
 function recordWithNeeds(count: number): Uint8Array[] {
-  const one = new ByteWriter(34).u8(1).raw(new Uint8Array(32)).varint(1).finish();
+  const one = new ByteWriter(34).u8(1).writeBytes(new Uint8Array(32)).varint(1).finish();
   const list = Buffer.concat([
     new ByteWriter(8).varint(count).finish(),
     Buffer.alloc(count * one.length, one),
@@ -104,7 +104,7 @@ describe('a store that was filled with objects to exhaust its readers’ memory'
 describe('a store with decompression bombs that were written with one cluster’s key', () => {
   const mine = (): Pick<Cluster, 'ring' | 'id'> => {
     const ring = createCredentialRing(issueWriterCredential(test.bundle, 'mine'));
-    return { ring, id: ring.clusterIdOf('mine') };
+    return { ring, id: ring.getClusterId('mine') };
   };
   /** Repeats pieces up to the given size. The result compresses to a few kilobytes. */
   function filled(before: Uint8Array, piece: (at: number) => Uint8Array, mebibytes: number): Buffer {
@@ -144,10 +144,10 @@ describe('a store with decompression bombs that were written with one cluster’
     const list = new ByteWriter(99)
       .varint(2)
       .u8(1)
-      .raw(new Uint8Array(32))
+      .writeBytes(new Uint8Array(32))
       .varint(1)
       .u8(2)
-      .raw(new Uint8Array(32))
+      .writeBytes(new Uint8Array(32))
       .varint(1);
     const head = new ByteWriter(99).u8(1).varint(1).varint(1).varint(7_000_000).finish();
     const map = filled(head, () => Buffer.alloc(9000), 63);

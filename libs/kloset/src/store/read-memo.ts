@@ -11,7 +11,7 @@ export interface IndexClaim {
   /** The time in the name of the object that the claim describes. */
   readonly timeMs: number;
   /** Reads the object itself, and returns whether it matches the index entry. */
-  readonly isTrue: () => Promise<boolean>;
+  readonly matchesStoredObject: () => Promise<boolean>;
 }
 
 /** A summary, and the key epoch of its record. */
@@ -34,7 +34,7 @@ interface ClusterHandle {
 export class ReadMemo {
   readonly results = new Map<string, Promise<unknown>>();
   /** The claims that were not compared with their objects yet, by object name. */
-  readonly claims = new Map<string, IndexClaim>();
+  readonly unverifiedIndexEntries = new Map<string, IndexClaim>();
   /** The digests of the segments whose rows could not be read. */
   readonly corruptDigests = new Set<string>();
   /** The change-log listing of each cluster so far. */
@@ -59,7 +59,11 @@ export class ReadMemo {
  *
  * @param key must determine the result
  */
-export function readOnce<T>({ memo }: Pick<Store, 'memo'>, key: string, read: () => Promise<T>): Promise<T> {
+export function readThroughMemo<T>(
+  { memo }: Pick<Store, 'memo'>,
+  key: string,
+  read: () => Promise<T>,
+): Promise<T> {
   if (memo === undefined) return read();
   if (!memo.results.has(key)) {
     const readPromise = read();
@@ -84,7 +88,7 @@ export function readObjectIntoMemo(
   const { memo, storage } = store;
   if (memo === undefined || memo.heldBytes + length > MAX_HELD_OBJECT_BYTES)
     return findMemoizedObject(store, name);
-  return readOnce(store, `bytes ${name}`, () => {
+  return readThroughMemo(store, `bytes ${name}`, () => {
     memo.heldBytes += length;
     return withMemoryBudget(storage.url, length, () => storage.get(name, { offset: 0, length }, { signal }));
   });

@@ -43,13 +43,14 @@ export async function readObject<T>(
   verify: Verify<T>,
   signal?: AbortSignal,
 ): Promise<T> {
-  const { usual, most } = typeof maxBytes === 'number' ? { usual: maxBytes, most: maxBytes } : maxBytes;
+  const { usual: firstReadLimitBytes, most: absoluteLimitBytes } =
+    typeof maxBytes === 'number' ? { usual: maxBytes, most: maxBytes } : maxBytes;
   const readUpTo = (limit: number): Promise<T | typeof EXCEEDS_LIMIT> =>
     withMemoryBudget(store.storage.url, limit, () =>
-      readWithinSizeLimit(store, name, { limit, most, signal }, verify),
+      readWithinSizeLimit(store, name, { limit, most: absoluteLimitBytes, signal }, verify),
     );
-  const result = await readUpTo(usual);
-  return result === EXCEEDS_LIMIT ? ((await readUpTo(most)) as T) : result;
+  const result = await readUpTo(firstReadLimitBytes);
+  return result === EXCEEDS_LIMIT ? ((await readUpTo(absoluteLimitBytes)) as T) : result;
 }
 
 const EXCEEDS_LIMIT = Symbol('larger than was looked for');
@@ -70,7 +71,7 @@ async function readWithinSizeLimit<T>(
     await store.cache?.put(name, bytes);
     return result;
   } catch (error) {
-    if (limit < maxSize && isTooLarge(error)) return EXCEEDS_LIMIT;
+    if (limit < maxSize && isTooLargeError(error)) return EXCEEDS_LIMIT;
     // Also try older versions if the storage refuses the read. An attacker can overwrite an object with an
     // unreadable one, using a cold storage class or their own encryption key.
     if (store.onRecovered === undefined || !isObjectError(error)) throw error;
@@ -128,7 +129,7 @@ async function readFromCache<T>(
     return { result: await verify(bytes) };
   } catch (error) {
     if (!(error instanceof KlosetStoreError)) throw error;
-    await cache?.forget(name);
+    await cache?.evict(name);
     return undefined;
   }
 }
@@ -157,7 +158,7 @@ export async function readUnverifiedObject(
 }
 
 /** Whether `readUnverifiedObject` failed because the object exceeds `maxBytes`. */
-function isTooLarge(error: unknown): boolean {
+function isTooLargeError(error: unknown): boolean {
   const { cause } = error as { readonly cause?: unknown };
   return cause instanceof StorageError && cause.code === 'storage.too-large';
 }

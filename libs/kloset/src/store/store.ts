@@ -54,24 +54,24 @@ export interface DeletionTimings {
   /** The grace period: how long an object must have been unneeded before it is deleted. */
   readonly graceMs: number;
   /** A backup that takes longer is not committed. At most half of the grace period. */
-  readonly backupMs: number;
+  readonly maxBackupMs: number;
   /** The maximum age of the listing that a deletion relies on, and the timeout of a deletion. */
-  readonly freshMs: number;
-  /** A prune finishes all announced deletions within this time. More than twice `freshMs`. */
-  readonly settledMs: number;
+  readonly maxListingAgeMs: number;
+  /** A prune finishes all announced deletions within this time. More than twice `maxListingAgeMs`. */
+  readonly deletionWindowMs: number;
 }
 
 const HOUR_MS = 3_600_000;
 
 const DEFAULT_TIMINGS: DeletionTimings = {
   graceMs: 48 * HOUR_MS,
-  backupMs: 24 * HOUR_MS,
-  freshMs: 60_000,
-  settledMs: 5 * 60_000,
+  maxBackupMs: 24 * HOUR_MS,
+  maxListingAgeMs: 60_000,
+  deletionWindowMs: 5 * 60_000,
 };
 
-export function getDeletionTimings({ pace }: Pick<Store, 'pace'>): DeletionTimings {
-  return pace ?? DEFAULT_TIMINGS;
+export function getDeletionTimings({ pace: timingsOverride }: Pick<Store, 'pace'>): DeletionTimings {
+  return timingsOverride ?? DEFAULT_TIMINGS;
 }
 
 /**

@@ -9,12 +9,12 @@ export interface TestClock {
  * Wraps a storage with a test clock, which also sets the modification time of each object that is written.
  */
 export function withTestClock(storage: Storage, clock: TestClock): Storage {
-  const written = new Map<string, Date>();
+  const writeTimesByName = new Map<string, Date>();
   const withTestClockTime = (info: ObjectInfo): ObjectInfo => ({
     ...info,
-    modified: written.get(info.name) ?? info.modified,
+    modified: writeTimesByName.get(info.name) ?? info.modified,
   });
-  const through = wrapStorage(
+  const wrappedStorage = wrapStorage(
     () => storage,
     (_, options, send) => send(storage, options),
     {
@@ -24,13 +24,13 @@ export function withTestClock(storage: Storage, clock: TestClock): Storage {
       close: () => storage.close(),
       async put(name, parts, options) {
         const outcome = await storage.put(name, parts, options);
-        if (outcome === 'created') written.set(name, new Date(clock.now));
+        if (outcome === 'created') writeTimesByName.set(name, new Date(clock.now));
         return outcome;
       },
     },
   );
   return {
-    ...through,
+    ...wrappedStorage,
     url: storage.url,
     capabilities: storage.capabilities,
     now: () => Promise.resolve(new Date(clock.now)),

@@ -14,14 +14,14 @@ export interface CountingStorage extends Storage {
 export function createCountingStorage(clock: TestClock): CountingStorage {
   const objects: CountingStorage['objects'] = new Map();
   const requests: string[] = [];
-  const request = async <T>(description: string, handle: () => T): Promise<T> => {
+  const recordAndRunRequest = async <T>(description: string, handle: () => T): Promise<T> => {
     requests.push(description);
     await Promise.resolve();
     return handle();
   };
   const listNames = (prefix: string, after = ''): string[] =>
     [...objects.keys()].filter((name) => name > after && name.startsWith(prefix)).sort();
-  const describe = (name: string): ObjectInfo | undefined => {
+  const getObjectInfo = (name: string): ObjectInfo | undefined => {
     const object = objects.get(name);
     return object && { name, size: object.bytes.length, modified: object.modified };
   };
@@ -31,14 +31,14 @@ export function createCountingStorage(clock: TestClock): CountingStorage {
     url: `memory://${crypto.randomUUID()}`,
     capabilities: { durableFolders: true, exclusivePut: true, readOnlyObjects: true },
     put: (name, parts) =>
-      request(`put ${name}`, () => {
+      recordAndRunRequest(`put ${name}`, () => {
         if (objects.has(name)) return 'exists';
         const bytes = Buffer.concat(parts instanceof Uint8Array ? [parts] : parts);
         objects.set(name, { name, bytes, size: bytes.length, modified: clock.now });
         return 'created';
       }),
     get: (name, range) =>
-      request(`get ${name}`, () => {
+      recordAndRunRequest(`get ${name}`, () => {
         const bytes = objects.get(name)?.bytes;
         if (bytes === undefined) throw new StorageError('storage.not-found', `${name} does not exist.`);
         const { offset = 0, length = bytes.length } = range ?? {};
@@ -46,17 +46,17 @@ export function createCountingStorage(clock: TestClock): CountingStorage {
           throw new StorageError('storage.bad-range', `${name} is shorter than expected.`);
         return Buffer.from(new Uint8Array(bytes.subarray(offset, offset + length)).buffer);
       }),
-    stat: (name) => request(`stat ${name}`, () => describe(name)),
+    stat: (name) => recordAndRunRequest(`stat ${name}`, () => getObjectInfo(name)),
     async *list(prefix, { after } = {}) {
-      const names = await request(`list ${prefix}`, () => listNames(prefix, after));
+      const names = await recordAndRunRequest(`list ${prefix}`, () => listNames(prefix, after));
       for (const [index, name] of names.entries()) {
         if (index > 0 && index % PAGE_SIZE === 0) requests.push(`list ${prefix}`);
-        const info = describe(name);
+        const info = getObjectInfo(name);
         if (info !== undefined) yield info;
       }
     },
     folders: (prefix) =>
-      request(`list ${prefix}`, () => {
+      recordAndRunRequest(`list ${prefix}`, () => {
         const folders = new Set<string>();
         for (const name of objects.keys()) {
           const end = name.startsWith(prefix) ? name.indexOf('/', prefix.length) : -1;
@@ -64,7 +64,7 @@ export function createCountingStorage(clock: TestClock): CountingStorage {
         }
         return [...folders].sort();
       }),
-    delete: (name) => request(`delete ${name}`, () => void objects.delete(name)),
+    delete: (name) => recordAndRunRequest(`delete ${name}`, () => void objects.delete(name)),
     now: () => Promise.resolve(clock.now),
     close: () => Promise.resolve(),
   };

@@ -14,9 +14,16 @@ export async function forgeIndexes(
 ): Promise<void> {
   for (const { id } of await listHeaderIndexes(cluster, 0))
     await cluster.store.storage.delete(changeLogObjectName(cluster.id, id));
-  const all = await readHeadersByObject(cluster, await listSegmentObjects(cluster), [], undefined);
-  for (const [day, found] of Map.groupBy(all, ({ object }) => Math.floor(+parseIdTime(object.id) / DAY_MS))) {
-    const entries = found.map(({ object, epoch, headers }) =>
+  const objectsWithHeaders = await readHeadersByObject(
+    cluster,
+    await listSegmentObjects(cluster),
+    [],
+    undefined,
+  );
+  for (const [day, objectsOfDay] of Map.groupBy(objectsWithHeaders, ({ object }) =>
+    Math.floor(+parseIdTime(object.id) / DAY_MS),
+  )) {
+    const entries = objectsOfDay.map(({ object, epoch, headers }) =>
       toIndexEntry(object, epoch, headers.flatMap(change)),
     );
     await putHeaderIndexIfItFits(

@@ -19,27 +19,27 @@ export class MessageDecoder {
   #decodeMessage(wire: WireReader, end: number, typeName: string): Json {
     const { fields, byNumber, isWrapper } = getMessageType(typeName);
     const values: (Json | undefined)[] = new Array<undefined>(fields.length).fill(undefined);
-    while (wire.at < end) {
-      const tag = Number(wire.readInteger());
+    while (wire.offset < end) {
+      const tag = Number(wire.readVarint());
       const field = byNumber.get(tag >>> 3);
-      if (field === undefined || field.isGone || !matchesWireType(field, tag & 7)) {
+      if (field === undefined || field.isOnlyInOlderReleases || !matchesWireType(field, tag & 7)) {
         this.unknown.add([...this.#path, field?.name ?? `#${tag >>> 3}`].join('.'));
         wire.skip(tag & 7);
         continue;
       }
       if (field.name !== '') this.#path.push(field.name);
-      values[field.at] = this.#decodeField(wire, field, tag & 7, values[field.at]);
+      values[field.index] = this.#decodeField(wire, field, tag & 7, values[field.index]);
       if (field.name !== '') this.#path.pop();
     }
-    if (wire.at !== end) throw new RangeError('a field extends past the end of its message');
+    if (wire.offset !== end) throw new RangeError('a field extends past the end of its message');
     return isWrapper ? (values[0] ?? (fields[0]!.isList ? [] : {})) : this.#buildObject(fields, values);
   }
 
   #buildObject(fields: readonly Field[], values: readonly (Json | undefined)[]): Json {
     const object: Record<string, Json> = {};
     for (const field of fields) {
-      if (field.isGone) continue;
-      const decodedValue = values[field.at];
+      if (field.isOnlyInOlderReleases) continue;
+      const decodedValue = values[field.index];
       const value = decodedValue === undefined ? this.#getAbsentFieldValue(field) : decodedValue;
       if (field.isInline) Object.assign(object, value);
       else if (value !== undefined && !isOmitted(field, value)) object[field.name] = value;
@@ -54,34 +54,34 @@ export class MessageDecoder {
   #getAbsentFieldValue(field: Field): Json | undefined {
     // Go encodes every struct that it knows, even an empty one. An absent struct was therefore added in a
     // later release, and is omitted.
-    if (field.of.length > 1 && !field.isInline && !field.isAlways) return undefined;
-    if (!field.isPointer && !isCollection(field) && field.of !== 'y' && !isWrapperType(field))
-      return this.#getZeroValue(field.of);
-    return field.isAlways ? null : undefined;
+    if (field.typeName.length > 1 && !field.isInline && !field.isKeptWhenEmpty) return undefined;
+    if (!field.isPointer && !isCollection(field) && field.typeName !== 'y' && !isWrapperType(field))
+      return this.#getZeroValue(field.typeName);
+    return field.isKeptWhenEmpty ? null : undefined;
   }
 
   #decodeField(wire: WireReader, field: Field, wireType: number, valueSoFar: Json | undefined): Json {
     if (field.isMap) {
       const map = (valueSoFar ?? {}) as Record<string, Json>;
-      this.#decodeMapEntry(wire, field.of, map);
+      this.#decodeMapEntry(wire, field.typeName, map);
       return map;
     }
-    if (!field.isList) return this.#decodeValue(wire, field.of);
+    if (!field.isList) return this.#decodeValue(wire, field.typeName);
     const list = (valueSoFar ?? []) as Json[];
-    if (wireType === 2 && isNumericType(field.of)) {
+    if (wireType === 2 && isNumericType(field.typeName)) {
       // This is a packed repeated field: several numbers under one tag.
-      for (const end = wire.readLength() + wire.at; wire.at < end;)
-        list.push(this.#decodeValue(wire, field.of));
-    } else list.push(this.#decodeValue(wire, field.of));
+      for (const end = wire.readLength() + wire.offset; wire.offset < end;)
+        list.push(this.#decodeValue(wire, field.typeName));
+    } else list.push(this.#decodeValue(wire, field.typeName));
     return list;
   }
 
   #decodeMapEntry(wire: WireReader, typeName: string, map: Record<string, Json>): void {
-    const end = wire.readLength() + wire.at;
+    const end = wire.readLength() + wire.offset;
     let key = '';
     let value: Json | undefined;
-    while (wire.at < end) {
-      const tag = Number(wire.readInteger());
+    while (wire.offset < end) {
+      const tag = Number(wire.readVarint());
       if (tag === 0x0a) key = wire.readString();
       else if (tag >>> 3 === 2) value = this.#decodeValue(wire, typeName);
       else wire.skip(tag & 7);
@@ -102,9 +102,9 @@ export class MessageDecoder {
       case 's':
         return wire.readString();
       case 'i':
-        return wire.readInteger();
+        return wire.readVarint();
       case 'b':
-        return wire.readInteger() !== 0;
+        return wire.readVarint() !== 0;
       case 'd':
         return wire.readDouble();
       case 'y':
@@ -112,7 +112,7 @@ export class MessageDecoder {
       default: {
         if (typeName.length > 1) {
           const size = wire.readLength();
-          return this.#decodeMessage(wire, wire.at + size, typeName);
+          return this.#decodeMessage(wire, wire.offset + size, typeName);
         }
         return this.#decodeCustomJsonType(new WireReader(wire.readBytes()), typeName);
       }
@@ -129,10 +129,10 @@ export class MessageDecoder {
     let text = '';
     let bytes: Uint8Array | undefined;
     const isEmpty = wire.length === 0;
-    while (wire.at < wire.length) {
-      const tag = Number(wire.readInteger());
-      if (tag === 0x08) firstField = wire.readInteger();
-      else if (tag === 0x10) secondField = wire.readInteger();
+    while (wire.offset < wire.length) {
+      const tag = Number(wire.readVarint());
+      if (tag === 0x08) firstField = wire.readVarint();
+      else if (tag === 0x10) secondField = wire.readVarint();
       else if (tag === 0x0a && typeName === 'r') bytes = wire.readBytes();
       else if ((tag === 0x0a && typeName === 'q') || (tag === 0x1a && typeName === 'o'))
         text = wire.readString();
@@ -180,22 +180,22 @@ function isNumericType(typeName: string): boolean {
 }
 
 function matchesWireType(field: Field, wireType: number): boolean {
-  if (field.isMap || !isNumericType(field.of)) return wireType === 2;
-  return wireType === (field.of === 'd' ? 1 : 0) || (field.isList && wireType === 2);
+  if (field.isMap || !isNumericType(field.typeName)) return wireType === 2;
+  return wireType === (field.typeName === 'd' ? 1 : 0) || (field.isList && wireType === 2);
 }
 
-function isWrapperType({ of }: Field): boolean {
-  return of.length > 1 && getMessageType(of).isWrapper;
+function isWrapperType({ typeName }: Field): boolean {
+  return typeName.length > 1 && getMessageType(typeName).isWrapper;
 }
 
 /** Implements Go's `omitempty`, which omits empty values but never a struct or the target of a pointer. */
 function isOmitted(field: Field, value: Json): boolean {
-  if (field.isAlways) return false;
+  if (field.isKeptWhenEmpty) return false;
   if (field.isLeftOutWhenZero && value === null) return true;
   if (field.isPointer) return false;
   if (isCollection(field) || isWrapperType(field)) return Object.keys(value as object).length === 0;
   return (
-    (isNumericType(field.of) || field.of === 's' || field.of === 'y') &&
+    (isNumericType(field.typeName) || field.typeName === 's' || field.typeName === 'y') &&
     (value === 0 || value === '' || value === false)
   );
 }

@@ -66,8 +66,8 @@ function parseEnvelope(value: Uint8Array): (ObjectType & { readonly raw: Uint8Ar
   return undefinedIfMalformed(() => {
     const wire = new WireReader(value.subarray(PROTOBUF.length));
     const envelope = { apiVersion: '', kind: '', raw: new Uint8Array() as Uint8Array };
-    while (wire.at < wire.length) {
-      const tag = Number(wire.readInteger());
+    while (wire.offset < wire.length) {
+      const tag = Number(wire.readVarint());
       if (tag === 0x0a) Object.assign(envelope, parseTypeMeta(new WireReader(wire.readBytes())));
       else if (tag === 0x12) envelope.raw = wire.readBytes();
       else wire.skip(tag & 7);
@@ -78,8 +78,8 @@ function parseEnvelope(value: Uint8Array): (ObjectType & { readonly raw: Uint8Ar
 
 function parseTypeMeta(wire: WireReader): Partial<ObjectType> {
   const objectType: { apiVersion?: string; kind?: string } = {};
-  while (wire.at < wire.length) {
-    const tag = Number(wire.readInteger());
+  while (wire.offset < wire.length) {
+    const tag = Number(wire.readVarint());
     if (tag === 0x0a) objectType.apiVersion = wire.readString();
     else if (tag === 0x12) objectType.kind = wire.readString();
     else wire.skip(tag & 7);

@@ -11,20 +11,20 @@ interface MessageType {
 
 export interface Field {
   /** The index in `fields`. */
-  readonly at: number;
+  readonly index: number;
   readonly name: string;
   /** A letter for a scalar type (see `fields/README.md`), or the name of a message type. */
-  readonly of: string;
+  readonly typeName: string;
   readonly isList: boolean;
   readonly isMap: boolean;
   readonly isPointer: boolean;
   /** Whether the fields of this struct are inlined into its parent in JSON. */
   readonly isInline: boolean;
   /** Whether the field appears in JSON even when it is empty. */
-  readonly isAlways: boolean;
+  readonly isKeptWhenEmpty: boolean;
   readonly isLeftOutWhenZero: boolean;
   /** Whether the field exists only in older releases. */
-  readonly isGone: boolean;
+  readonly isOnlyInOlderReleases: boolean;
 }
 
 let lines: ReadonlyMap<string, string> | undefined;
@@ -86,7 +86,7 @@ export function isCollection({ isList, isMap }: Field): boolean {
 
 const FIELD = /^(\d+)(\w*)([*%?^!~-]*)(?::(.*))?$/;
 
-function parseField(text: string, at: number, packageName: string, byNumber: Map<number, Field>): Field {
+function parseField(text: string, index: number, packageName: string, byNumber: Map<number, Field>): Field {
   const [, number, name, modifiers, typeName = 's'] = FIELD.exec(text) as unknown as [
     string,
     string,
@@ -95,16 +95,16 @@ function parseField(text: string, at: number, packageName: string, byNumber: Map
     string?,
   ];
   const field = {
-    at,
+    index,
     name,
-    of: typeName.startsWith('.') ? packageName + typeName : typeName,
+    typeName: typeName.startsWith('.') ? packageName + typeName : typeName,
     isList: modifiers.includes('*'),
     isMap: modifiers.includes('%'),
     isPointer: modifiers.includes('?'),
     isInline: modifiers.includes('^'),
-    isAlways: modifiers.includes('!'),
+    isKeptWhenEmpty: modifiers.includes('!'),
     isLeftOutWhenZero: modifiers.includes('~'),
-    isGone: modifiers.includes('-'),
+    isOnlyInOlderReleases: modifiers.includes('-'),
   };
   byNumber.set(Number(number), field);
   return field;

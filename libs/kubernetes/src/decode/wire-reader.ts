@@ -1,11 +1,11 @@
 /** Reads the protobuf wire format. Truncated or malformed input throws a RangeError. */
 export class WireReader {
   readonly #bytes: Buffer;
-  at: number;
+  offset: number;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    this.at = 0;
+    this.offset = 0;
   }
 
   get length(): number {
@@ -13,7 +13,7 @@ export class WireReader {
   }
 
   /** Reads a varint as a signed 64-bit integer, which is how Go encodes all its integers. */
-  readInteger(): number | bigint {
+  readVarint(): number | bigint {
     let lowBits = 0;
     let scale = 1;
     for (let i = 0; i < 7; i++) {
@@ -36,49 +36,49 @@ export class WireReader {
 
   /** Reads the length prefix of a field. */
   readLength(): number {
-    const size = Number(this.readInteger());
-    if (size < 0 || size > this.length - this.at) throw new RangeError('a field is truncated');
+    const size = Number(this.readVarint());
+    if (size < 0 || size > this.length - this.offset) throw new RangeError('a field is truncated');
     return size;
   }
 
   readDouble(): number {
-    this.at += 8;
-    return this.#bytes.readDoubleLE(this.at - 8);
+    this.offset += 8;
+    return this.#bytes.readDoubleLE(this.offset - 8);
   }
 
   readString(): string {
-    return this.#readEncoded('utf8');
+    return this.#readBytesAsText('utf8');
   }
 
   readBase64(): string {
-    return this.#readEncoded('base64');
+    return this.#readBytesAsText('base64');
   }
 
   readBytes(): Uint8Array {
     const size = this.readLength();
-    this.at += size;
-    return this.#bytes.subarray(this.at - size, this.at);
+    this.offset += size;
+    return this.#bytes.subarray(this.offset - size, this.offset);
   }
 
   /** Skips the value of a field with the given wire type. */
   skip(wireType: number): void {
-    if (wireType === 0) this.readInteger();
-    else if (wireType === 1) this.at += 8;
+    if (wireType === 0) this.readVarint();
+    else if (wireType === 1) this.offset += 8;
     else if (wireType === 2) this.readBytes();
-    else if (wireType === 5) this.at += 4;
+    else if (wireType === 5) this.offset += 4;
     else throw new RangeError(`${wireType} is not a valid wire type`);
-    if (this.at > this.length) throw new RangeError('a field is truncated');
+    if (this.offset > this.length) throw new RangeError('a field is truncated');
   }
 
   #readByte(): number {
-    const byte = this.#bytes[this.at++];
+    const byte = this.#bytes[this.offset++];
     if (byte === undefined) throw new RangeError('a varint is truncated');
     return byte;
   }
 
-  #readEncoded(encoding: 'utf8' | 'base64'): string {
+  #readBytesAsText(encoding: 'utf8' | 'base64'): string {
     const size = this.readLength();
-    this.at += size;
-    return this.#bytes.toString(encoding, this.at - size, this.at);
+    this.offset += size;
+    return this.#bytes.toString(encoding, this.offset - size, this.offset);
   }
 }

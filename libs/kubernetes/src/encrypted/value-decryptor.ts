@@ -27,10 +27,10 @@ export function createDecryptor(encryptionConfigs: readonly string[]): ValueDecr
       const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
       let hasKeyWithName = false;
       for (const key of keys) {
-        const head = `k8s:enc:${key.provider}:v1:${key.name}:`;
-        if (!bytes.subarray(0, head.length).equals(Buffer.from(head))) continue;
+        const encryptionPrefix = `k8s:enc:${key.provider}:v1:${key.name}:`;
+        if (!bytes.subarray(0, encryptionPrefix.length).equals(Buffer.from(encryptionPrefix))) continue;
         hasKeyWithName = true;
-        const plaintext = tryDecrypt(key, bytes.subarray(head.length), etcdKey);
+        const plaintext = tryDecrypt(key, bytes.subarray(encryptionPrefix.length), etcdKey);
         if (plaintext !== undefined) return plaintext;
       }
       throw missingKeyError(bytes, hasKeyWithName);
@@ -82,9 +82,10 @@ const HEAD = /^k8s:enc:([^:]+):(v\d+):([^:]+):/;
 const MAX_HEADER_BYTES = 300;
 
 function missingKeyError(value: Buffer, hasKeyWithName: boolean): KubernetesError {
-  const [, provider, version, key] = HEAD.exec(value.subarray(0, MAX_HEADER_BYTES).toString('latin1')) ?? [];
-  const [message, advice] = describeMissingKey(provider, version, key, hasKeyWithName);
-  return new KubernetesError('value.encrypted', message, { advice, context: { provider, key } });
+  const [, provider, version, keyName] =
+    HEAD.exec(value.subarray(0, MAX_HEADER_BYTES).toString('latin1')) ?? [];
+  const [message, advice] = describeMissingKey(provider, version, keyName, hasKeyWithName);
+  return new KubernetesError('value.encrypted', message, { advice, context: { provider, key: keyName } });
 }
 
 function describeMissingKey(

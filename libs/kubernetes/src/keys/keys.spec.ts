@@ -1,5 +1,5 @@
 import { KubernetesError } from '../kubernetes-error.ts';
-import { resolveObjectName } from './resolve-object-name.ts';
+import { listEtcdKeysForKubectlName } from './resolve-object-name.ts';
 import { type ObjectKey, parseObjectKey } from './parse-object-key.ts';
 import { parseResourceFromCrd } from './resources.ts';
 
@@ -72,7 +72,7 @@ describe('parsing a key', () => {
 
 describe('resolving a kubectl-style name', () => {
   const keys = (words: string, namespace?: string): readonly string[] =>
-    resolveObjectName(words, { namespace, prefixes: ['/registry/'] });
+    listEtcdKeysForKubectlName(words, { namespace, prefixes: ['/registry/'] });
 
   it.each([
     ['deployment/web', '/registry/deployments/shop/web'],
@@ -118,18 +118,18 @@ describe('resolving a kubectl-style name', () => {
       customResources: [parseResourceFromCrd(definition)!],
     };
     for (const words of ['wg/one', 'widget/one', 'Widget.example.com/one'])
-      expect(resolveObjectName(words, options)).toEqual(['/registry/example.com/widgets/shop/one']);
+      expect(listEtcdKeysForKubectlName(words, options)).toEqual(['/registry/example.com/widgets/shop/one']);
   });
 
   it('tries the OpenShift prefix first for OpenShift objects', () => {
     const prefixes = ['/kubernetes.io/', '/openshift.io/'];
-    expect(resolveObjectName('route/web', { prefixes })).toEqual([
+    expect(listEtcdKeysForKubectlName('route/web', { prefixes })).toEqual([
       '/openshift.io/routes/default/web',
       '/kubernetes.io/routes/default/web',
       '/openshift.io/route.openshift.io/routes/default/web',
       '/kubernetes.io/route.openshift.io/routes/default/web',
     ]);
-    expect(resolveObjectName('pod/web', { prefixes })[0]).toBe('/kubernetes.io/pods/default/web');
+    expect(listEtcdKeysForKubectlName('pod/web', { prefixes })[0]).toBe('/kubernetes.io/pods/default/web');
   });
 
   it.each(['', '/registry/pods', 'widget/one', 'deployment/web/x', 'deployments.example/web', '../x'])(
@@ -142,6 +142,6 @@ describe('resolving a kubectl-style name', () => {
 
 it('a key that was resolved from a name parses back to that name', () => {
   for (const words of ['deployments', 'services', 'endpoints', 'ingresses', 'configmaps', 'oauthclients'])
-    for (const key of resolveObjectName(`${words}/x`, { prefixes: ['/registry/'] }).slice(0, 1))
+    for (const key of listEtcdKeysForKubectlName(`${words}/x`, { prefixes: ['/registry/'] }).slice(0, 1))
       expect(parseObjectKey(key, ['/registry/'])).toMatchObject({ resource: words, name: 'x' });
 });

@@ -19,13 +19,13 @@ interface ResolveOptions {
  * prefixes that end with a slash.
  * @throws {@link KubernetesError} `name.bad`
  */
-export function resolveObjectName(
+export function listEtcdKeysForKubectlName(
   kubectlName: string,
   { namespace, prefixes, customResources = [] }: ResolveOptions,
 ): readonly string[] {
   const [, type, name = ''] = WORDS.exec(kubectlName) ?? [];
   if (type === undefined) throw invalidNameError(`"${kubectlName}" is not a valid object name.`);
-  const matchingResources = findResources(type.toLowerCase(), [
+  const matchingResources = findOrGuessResources(type.toLowerCase(), [
     ...listBuiltInResources(),
     ...customResources,
   ]);
@@ -42,13 +42,16 @@ export function resolveObjectName(
 
 const WORDS = /^\s*([A-Za-z][\w.-]*)(?:(?:\/|\s+)([^\s/]*))?\s*$/;
 
-function findResources(type: string, resources: readonly Resource[]): readonly Resource[] {
-  const [word = '', ...parts] = type.split('.');
+function findOrGuessResources(type: string, resources: readonly Resource[]): readonly Resource[] {
+  const [resourceName = '', ...groupParts] = type.split('.');
   // kubectl accepts a version before the group, as in deployments.v1.apps.
-  const group = (/^v\d+((alpha|beta)\d+)?$/.test(parts[0] ?? '') ? parts.slice(1) : parts).join('.');
+  const group = (
+    /^v\d+((alpha|beta)\d+)?$/.test(groupParts[0] ?? '') ? groupParts.slice(1) : groupParts
+  ).join('.');
   const matchingResources = resources.filter(
     (each) =>
-      (each.name === word || each.otherNames.includes(word)) && (parts.length === 0 || each.group === group),
+      (each.name === resourceName || each.otherNames.includes(resourceName)) &&
+      (groupParts.length === 0 || each.group === group),
   );
   // Use the first match, as kubectl does. For an OpenShift resource, also return its custom-resource form, because it
   // is a custom resource in some clusters.
@@ -58,7 +61,9 @@ function findResources(type: string, resources: readonly Resource[]): readonly R
       ? [firstResource, asCustomResource(firstResource)]
       : [firstResource];
   if (!group.includes('.')) return [];
-  const pluralCandidates = [...new Set([word, `${word}s`, `${word}es`, word.replace(/y$/, 'ies')])];
+  const pluralCandidates = [
+    ...new Set([resourceName, `${resourceName}s`, `${resourceName}es`, resourceName.replace(/y$/, 'ies')]),
+  ];
   return pluralCandidates.flatMap((name) =>
     [true, false].map((isNamespaced) => ({
       group,

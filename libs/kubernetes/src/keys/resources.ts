@@ -142,7 +142,7 @@ function compareByPrecedence(a: Resource, b: Resource): number {
 let types: ReadonlySet<string> | undefined;
 
 /** @param type A kind and its group, such as `Pod` or `Job.batch`. */
-export function isBuiltIn(type: string): boolean {
+export function isBuiltInKind(type: string): boolean {
   types ??= new Set(
     listBuiltInResources().map(({ group, kind }) => (group === '' ? kind : `${kind}.${group}`)),
   );
@@ -164,8 +164,8 @@ let byKind: ReadonlyMap<string, readonly Resource[]> | undefined;
 export function listFirstKeySegmentsOfKind(kind: string): readonly string[] {
   byKind ??= Map.groupBy(listBuiltInResources(), (resource) => resource.kind);
   const knownFolders = byKind.get(kind)?.map(({ keyPath }) => keyPath.split('/', 1)[0]!) ?? [];
-  const parts = [...knownFolders, ...(getOwnProperty(UNLISTED, kind) ?? [])];
-  if (parts.length > 0) return parts;
+  const firstSegments = [...knownFolders, ...(getOwnProperty(UNLISTED, kind) ?? [])];
+  if (firstSegments.length > 0) return firstSegments;
   // The kind comes from a later release, so its resource name is guessed.
   const name = kind.toLowerCase();
   return [name, `${name}s`, `${name}es`, name.replace(/y$/, 'ies')];

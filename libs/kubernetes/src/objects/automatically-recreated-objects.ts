@@ -1,5 +1,5 @@
 import { getAtPath, isObject, type JsonObject, getOwnProperty, getStringAtPath, toJson } from '../json.ts';
-import { isBuiltIn } from '../keys/resources.ts';
+import { isBuiltInKind } from '../keys/resources.ts';
 import { formatKindAndGroup } from './manifest.ts';
 
 /**
@@ -16,7 +16,8 @@ export function findRecreatingComponent(object: JsonObject): string | undefined 
   // A custom resource is not assumed to be recreated by its owner, because operators may use custom resources to track what they
   // created outside the cluster.
   return (
-    recreator ?? (NEVER_RECREATED.has(type) || !isBuiltIn(type) ? undefined : findControllingOwner(object))
+    recreator ??
+    (NEVER_RECREATED.has(type) || !isBuiltInKind(type) ? undefined : findControllingOwner(object))
   );
 }
 

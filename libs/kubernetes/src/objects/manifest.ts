@@ -40,19 +40,19 @@ export function toManifest(
   storedObject: JsonObject,
   { types = NOTHING_KNOWN, recreate = [] }: ManifestOptions = {},
 ): Manifest {
-  const { object, hasStatus, remark } = toServedVersion(storedObject, types);
-  const draft = structuredClone(object) as Draft;
+  const { object, hasStatusSubresource, remark } = toServedVersion(storedObject, types);
+  const mutableObject = structuredClone(object) as Draft;
   const removedFields: string[] = [];
   const remarks: string[] = remark === undefined ? [] : [remark];
-  if (hasStatus) delete draft['status'];
-  cleanMetadata(draft, removedFields, remarks);
-  removeNullTimestamps(draft);
+  if (hasStatusSubresource) delete mutableObject['status'];
+  cleanMetadata(mutableObject, removedFields, remarks);
+  removeNullTimestamps(mutableObject);
   getOwnProperty(
     RULES,
     formatKindAndGroup(object),
-  )?.({ draft, object, removed: removedFields, remarks, recreate });
-  if (isTooLargeForApply(draft as JsonObject)) remarks.push(TOO_LARGE_REMARK);
-  return { manifest: draft as JsonObject, removed: removedFields, remarks };
+  )?.({ draft: mutableObject, object, removed: removedFields, remarks, recreate });
+  if (isTooLargeForApply(mutableObject as JsonObject)) remarks.push(TOO_LARGE_REMARK);
+  return { manifest: mutableObject as JsonObject, removed: removedFields, remarks };
 }
 
 /** The remark for an object that is too large for client-side `kubectl apply`. */
@@ -73,11 +73,13 @@ const MAX_ANNOTATION_BYTES = 256 * 1024;
  * characters each.
  */
 function isTooLargeForApply(manifest: JsonObject): boolean {
-  const text = `kubectl.kubernetes.io/last-applied-configuration${toJson(manifest)}"annotations":{},`;
-  if (text.length * 6 <= MAX_ANNOTATION_BYTES) return false;
+  const lastAppliedText = `kubectl.kubernetes.io/last-applied-configuration${toJson(manifest)}"annotations":{},`;
+  if (lastAppliedText.length * 6 <= MAX_ANNOTATION_BYTES) return false;
   const otherAnnotations = getAtPath(manifest, 'metadata', 'annotations');
-  const bytes = Buffer.byteLength(text + (otherAnnotations === undefined ? '' : toJson(otherAnnotations)));
-  return bytes + 5 * (text.match(/[<>&]/g)?.length ?? 0) > MAX_ANNOTATION_BYTES;
+  const bytes = Buffer.byteLength(
+    lastAppliedText + (otherAnnotations === undefined ? '' : toJson(otherAnnotations)),
+  );
+  return bytes + 5 * (lastAppliedText.match(/[<>&]/g)?.length ?? 0) > MAX_ANNOTATION_BYTES;
 }
 
 /** A mutable copy of an object. */
@@ -157,8 +159,8 @@ const RULES: Readonly<Record<string, (work: CleanupContext) => void>> = {
       const name = getStringAtPath(reference, 'name');
       return name.startsWith(namePrefix) && /^dockercfg-[a-z0-9]{5}$/.test(name.slice(namePrefix.length));
     };
-    for (const list of ['secrets', 'imagePullSecrets'])
-      filterListField(draft, list, (each) => !isGeneratedPullSecret(each));
+    for (const listFieldName of ['secrets', 'imagePullSecrets'])
+      filterListField(draft, listFieldName, (each) => !isGeneratedPullSecret(each));
   },
   PersistentVolumeClaim: ({ draft, object, removed, remarks, recreate }) => {
     const volume = getStringAtPath(object, 'spec', 'volumeName');
@@ -228,9 +230,9 @@ function cleanPod({ draft }: CleanupContext): void {
   for (const container of [...getListField(spec, 'initContainers'), ...getListField(spec, 'containers')])
     filterListField(container, 'volumeMounts', (mount) => {
       const volume = getStringAtPath(mount, 'name');
-      const isToken = getAtPath(mount, 'mountPath') === TOKENS && TOKEN_VOLUME.test(volume);
-      if (isToken) tokenVolumeNames.add(volume);
-      return !isToken;
+      const isTokenMount = getAtPath(mount, 'mountPath') === TOKENS && TOKEN_VOLUME.test(volume);
+      if (isTokenMount) tokenVolumeNames.add(volume);
+      return !isTokenMount;
     });
   filterListField(spec, 'volumes', (volume) => !tokenVolumeNames.has(getStringAtPath(volume, 'name')));
 }

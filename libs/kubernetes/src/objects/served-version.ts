@@ -5,7 +5,7 @@ import {
   listApiVersionsOfKind,
 } from '../decode/field-table.ts';
 import { getAtPath, isObject, type Json, type JsonObject, getOwnProperty, getStringAtPath } from '../json.ts';
-import { isBuiltIn, type Resource } from '../keys/resources.ts';
+import { isBuiltInKind, type Resource } from '../keys/resources.ts';
 
 /** The types that a cluster's API server serves. */
 export interface KnownTypes {
@@ -18,7 +18,7 @@ interface ServedObject {
   /** The object in a version that the server accepts, if one with compatible fields exists. */
   readonly object: JsonObject;
   /** Whether the status is a subresource, in which case the server ignores it in a manifest. */
-  readonly hasStatus: boolean;
+  readonly hasStatusSubresource: boolean;
   /** Advice for the user if the object must be converted manually. */
   readonly remark?: string | undefined;
 }
@@ -37,9 +37,9 @@ export function toServedVersion(
   const customResource = customResources.find((each) => each.group === group && each.kind === kind);
   if (customResource !== undefined && version !== undefined)
     return convertCustomResource(object, version, customResource);
-  const hasStatus = isBuiltIn(version === undefined ? kind : `${kind}.${group}`);
+  const hasStatusSubresource = isBuiltInKind(version === undefined ? kind : `${kind}.${group}`);
   return {
-    hasStatus,
+    hasStatusSubresource,
     ...(version === undefined ? { object } : convertBuiltInToServedVersion(object, group, apiServices)),
   };
 }
@@ -56,19 +56,22 @@ function convertCustomResource(
       ? storedVersion
       : versions.find((each) => each.isServed && each.isStored);
   const targetVersion = servedVersion ?? versions.find(({ isServed }) => isServed);
-  const hasStatus = (targetVersion ?? storedVersion)?.hasStatus === true;
-  if (targetVersion === undefined || targetVersion === storedVersion) return { object, hasStatus };
+  const hasStatusSubresource = (targetVersion ?? storedVersion)?.hasStatus === true;
+  if (targetVersion === undefined || targetVersion === storedVersion) return { object, hasStatusSubresource };
   if (resource.isConverted !== true)
-    return { object: { ...object, apiVersion: `${resource.group}/${targetVersion.name}` }, hasStatus };
+    return {
+      object: { ...object, apiVersion: `${resource.group}/${targetVersion.name}` },
+      hasStatusSubresource,
+    };
   const name = `${resource.name}.${resource.group}`;
-  const patch = `kubectl patch crd ${name} --type json -p '[{"op":"replace","path":"/spec/versions/${versionIndex}/served","value":true}]'`;
+  const patchCommand = `kubectl patch crd ${name} --type json -p '[{"op":"replace","path":"/spec/versions/${versionIndex}/served","value":true}]'`;
   const canSuggestPatch = versionIndex >= 0 && /^[a-z0-9.-]+$/.test(name);
   return {
     object,
-    hasStatus,
+    hasStatusSubresource,
     remark:
       `Version ${version} is no longer served, and only the operator of this resource can convert it.` +
-      (canSuggestPatch ? ` To serve it again until you have applied the object, run: ${patch}` : ''),
+      (canSuggestPatch ? ` To serve it again until you have applied the object, run: ${patchCommand}` : ''),
   };
 }
 
@@ -160,17 +163,17 @@ function matchesMessageType(json: Json, typeName: string): boolean {
   );
 }
 
-function valueMatchesField(value: Json, { of, isList, isMap }: Field): boolean {
-  if (value === null || of.length === 1) return true;
+function valueMatchesField(value: Json, { typeName, isList, isMap }: Field): boolean {
+  if (value === null || typeName.length === 1) return true;
   return isList || isMap
-    ? Object.values(value).every((each: Json) => matchesMessageType(each, of))
-    : matchesMessageType(value, of);
+    ? Object.values(value).every((each: Json) => matchesMessageType(each, typeName))
+    : matchesMessageType(value, typeName);
 }
 
 function listJsonFields(fields: readonly Field[]): readonly Field[] {
   return fields.flatMap((field) => {
-    if (field.isGone) return [];
-    return field.isInline ? listJsonFields(getMessageType(field.of).fields) : [field];
+    if (field.isOnlyInOlderReleases) return [];
+    return field.isInline ? listJsonFields(getMessageType(field.typeName).fields) : [field];
   });
 }
 

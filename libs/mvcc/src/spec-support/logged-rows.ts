@@ -30,7 +30,7 @@ function hashUserKey(userKey: string): readonly [low: number, high: number] {
 /** Builds the row metadata that a scan of these rows would produce. */
 export function loggedRows(rows: readonly ReferenceRow[], keyHash = hashUserKey): RowSequence {
   const log = new RowLog({
-    openSpill: () => {
+    openSpillFile: () => {
       throw new Error('so few rows need no spill file');
     },
   });

@@ -9,7 +9,7 @@ export interface ApiKeys {
   /** The key's principal, or undefined for an unknown key. The comparison takes constant time. */
   authenticate(token: string): Principal | undefined;
   /** Looks up a key by the hash that the configuration stores. */
-  withHash(hash: string): Principal | undefined;
+  findPrincipalByHash(hash: string): Principal | undefined;
 }
 
 /** Longer tokens are rejected without being hashed. */
@@ -32,7 +32,8 @@ export function createApiKeyAuthenticator(configs: readonly ApiKeyConfig[]): Api
       }
       return foundPrincipal;
     },
-    withHash: (requestedHash) => knownKeys.find(({ hash }) => hash.toString() === requestedHash)?.principal,
+    findPrincipalByHash: (requestedHash) =>
+      knownKeys.find(({ hash }) => hash.toString() === requestedHash)?.principal,
   };
 }
 

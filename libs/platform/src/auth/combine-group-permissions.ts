@@ -12,16 +12,16 @@ type Grant = Omit<Principal, 'name' | 'clusters'> & { readonly clusters?: Princi
  */
 export function combineGroupPermissions(name: string, groups: readonly Grant[]): Principal {
   const { clusters } = groups[0]!;
-  const combinedGroups = groups.filter((group) => isDeepStrictEqual(group.clusters, clusters));
+  const groupsWithSameClusters = groups.filter((group) => isDeepStrictEqual(group.clusters, clusters));
   const findGroupWithRole = (role: Role): Grant | undefined =>
-    combinedGroups.find((group) => listRoles(group).includes(role));
-  const reader = findGroupWithRole('reader');
+    groupsWithSameClusters.find((group) => listRoles(group).includes(role));
+  const readerGroup = findGroupWithRole('reader');
   return {
     name,
-    role: combinedGroups.flatMap(listRoles),
+    role: groupsWithSameClusters.flatMap(listRoles),
     clusters,
     secretsFolder: findGroupWithRole('admin')?.secretsFolder,
-    keyPrefixes: reader?.keyPrefixes,
-    showSecrets: reader?.showSecrets,
+    keyPrefixes: readerGroup?.keyPrefixes,
+    showSecrets: readerGroup?.showSecrets,
   };
 }

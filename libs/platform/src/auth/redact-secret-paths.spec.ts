@@ -35,21 +35,21 @@ describe('paths of secret files', () => {
     ["stat '/secrets/a b/c'", "stat '[a file in secrets.folder]'"],
     ['/backups is full, /secretsauce too', '/backups is full, /secretsauce too'],
   ])('are hidden in: %s', (text, hidden) => {
-    expect(names.hide({ errors: [{ text, more: undefined }], at: 1 })).toEqual({
+    expect(names.redact({ errors: [{ text, more: undefined }], at: 1 })).toEqual({
       errors: [{ text: hidden }],
       at: 1,
     });
     const viewer = { name: 'v', role: 'viewer', clusters: undefined } as const;
-    expect(names.hideFrom(viewer, text)).toBe(hidden);
-    expect(names.hideFrom(undefined, text)).toBe(hidden);
-    expect(names.hideFrom({ ...viewer, role: 'admin' }, text)).toBe(text);
+    expect(names.redactUnlessAdmin(viewer, text)).toBe(hidden);
+    expect(names.redactUnlessAdmin(undefined, text)).toBe(hidden);
+    expect(names.redactUnlessAdmin({ ...viewer, role: 'admin' }, text)).toBe(text);
   });
 
   it('do not appear in /readyz, which needs no key', async () => {
     const error = { code: 'key.file-failed', message: 'The key file /keys/writer cannot be read' };
     const health = () =>
       Promise.resolve({ name: 'main', kind: 'local', healthy: false, ms: 1, error } as const);
-    const check = createStoreCheck({ health }, 'main', names);
+    const check = createStoreCheck({ checkHealth: health }, 'main', names);
     await expect(check(new AbortController().signal)).rejects.toMatchObject({
       code: 'key.file-failed',
       message: 'The key file [stores.main.writerKeyFile] cannot be read',

@@ -11,9 +11,9 @@ import { getWebhookFilesBySetting } from '../config/schema/webhooks-schema.ts';
  */
 export interface FileNames {
   /** Returns the value unchanged for an administrator, and with the paths replaced for anyone else. */
-  hideFrom<Value>(principal: Principal | undefined, value: Value): Value;
+  redactUnlessAdmin<Value>(principal: Principal | undefined, value: Value): Value;
   /** Replaces the paths unconditionally, for example for webhooks. */
-  hide<Value>(value: Value): Value;
+  redact<Value>(value: Value): Value;
 }
 
 type SectionsWithSecrets = Pick<
@@ -28,8 +28,8 @@ export function createSecretPathRedactor(config: SectionsWithSecrets): FileNames
     () => buildSecretPathRedactor(config),
   );
   return {
-    hide: (value) => getRedactor().hide(value),
-    hideFrom: (principal, value) => getRedactor().hideFrom(principal, value),
+    redact: (value) => getRedactor().redact(value),
+    redactUnlessAdmin: (principal, value) => getRedactor().redactUnlessAdmin(principal, value),
   };
 }
 
@@ -38,14 +38,16 @@ function buildSecretPathRedactor(config: SectionsWithSecrets): FileNames {
     listSecretFiles(config).flatMap(([key, file]) => (file === undefined ? [] : [[file, key]])),
   );
   // Match the longest first, because one path may be a prefix of another.
-  const files = [...settingNamesByPath.keys()].sort((a, b) => b.length - a.length).map(escapeForRegExp);
-  const folder = escapeForRegExp(path.join(config.secrets.folder, path.sep));
+  const pathPatterns = [...settingNamesByPath.keys()]
+    .sort((a, b) => b.length - a.length)
+    .map(escapeForRegExp);
+  const folderPattern = escapeForRegExp(path.join(config.secrets.folder, path.sep));
   // Registered clusters can name any file in the secrets folder. A quoted path may contain spaces.
   const secretPathPattern = new RegExp(
     [
-      `(${files.join('|') || '(?!)'})(?:/[^\\s'",;:)]+)?`,
-      `(?<=')${folder}[^'\n]*(?=')`,
-      `${folder}[^\\s'",;:)]+`,
+      `(${pathPatterns.join('|') || '(?!)'})(?:/[^\\s'",;:)]+)?`,
+      `(?<=')${folderPattern}[^'\n]*(?=')`,
+      `${folderPattern}[^\\s'",;:)]+`,
     ].join('|'),
     'g',
   );
@@ -58,8 +60,8 @@ function buildSecretPathRedactor(config: SectionsWithSecrets): FileNames {
       : text;
   const redactDeep = <Value>(value: Value): Value => mapStrings(value, redactPaths) as Value;
   return {
-    hide: redactDeep,
-    hideFrom: (principal, value) =>
+    redact: redactDeep,
+    redactUnlessAdmin: (principal, value) =>
       principal !== undefined && hasRole(principal, 'admin') ? value : redactDeep(value),
   };
 }

@@ -31,7 +31,7 @@ export function assembleConfiguration(
 ): Configuration {
   const toAbsolutePath = (each: string): string => path.resolve(folder, each);
   const { definitions, controller } = fileConfig;
-  const { keeper: formerMaintenance, ...workers } = fileConfig.workers;
+  const { keeper: deprecatedMaintenanceSection, ...workers } = fileConfig.workers;
   return {
     ...fileConfig,
     file,
@@ -52,7 +52,7 @@ export function assembleConfiguration(
     workers: {
       ...workers,
       chunk: { concurrency: workers.chunk.concurrency ?? availableParallelism() },
-      maintenance: { stores: workers.maintenance.stores ?? formerMaintenance.stores },
+      maintenance: { stores: workers.maintenance.stores ?? deprecatedMaintenanceSection.stores },
       drill: {
         ...workers.drill,
         etcd: mapIfDefined(workers.drill.etcd, toAbsolutePath),
@@ -248,11 +248,12 @@ function resolveLimits(
   storeCount: number,
   resolvePath: Absolute,
 ): LimitsConfig {
-  const perStore = limits.stagingBytesPerStore ?? Math.floor(limits.stagingBytes / Math.max(1, storeCount));
+  const stagingBytesPerStore =
+    limits.stagingBytesPerStore ?? Math.floor(limits.stagingBytes / Math.max(1, storeCount));
   return {
     ...limits,
-    stagingBytesPerStore: perStore,
-    stagingBytesPerBackup: limits.stagingBytesPerBackup ?? Math.min(DEFAULT_PER_BACKUP, perStore),
+    stagingBytesPerStore,
+    stagingBytesPerBackup: limits.stagingBytesPerBackup ?? Math.min(DEFAULT_PER_BACKUP, stagingBytesPerStore),
     spoolFolder: mapIfDefined(limits.spoolFolder, resolvePath),
     cacheFolder: mapIfDefined(limits.cacheFolder, resolvePath),
   };

@@ -234,32 +234,36 @@ export function findPoliciesThatKeepNothing({
 
 function checkStagingLimits({ limits }: ValidSections, storeCount: number): Finding[] {
   if (limits === undefined) return [];
-  const { stagingBytes: total, stagingBytesPerStore: perStore, stagingBytesPerBackup: perBackup } = limits;
+  const {
+    stagingBytes: totalBytes,
+    stagingBytesPerStore: bytesPerStore,
+    stagingBytesPerBackup: bytesPerBackup,
+  } = limits;
   const findings: Finding[] = [];
   const buildExceedsLimitFinding = (key: string, exceededSetting: string): Finding => ({
     path: ['limits', key],
     message: `is more than ${exceededSetting}: the limit per backup must not exceed the limit per store, and neither may exceed the total.`,
   });
-  if (perStore !== undefined && perStore > total)
+  if (bytesPerStore !== undefined && bytesPerStore > totalBytes)
     findings.push(buildExceedsLimitFinding('stagingBytesPerStore', 'limits.stagingBytes'));
-  if (perBackup !== undefined && perBackup > total)
+  if (bytesPerBackup !== undefined && bytesPerBackup > totalBytes)
     findings.push(buildExceedsLimitFinding('stagingBytesPerBackup', 'limits.stagingBytes'));
-  else if (perBackup !== undefined && perStore !== undefined && perBackup > perStore) {
+  else if (bytesPerBackup !== undefined && bytesPerStore !== undefined && bytesPerBackup > bytesPerStore) {
     findings.push(buildExceedsLimitFinding('stagingBytesPerBackup', 'limits.stagingBytesPerStore'));
   }
-  const defaultBytesPerStore = Math.floor(total / Math.max(1, storeCount));
-  const minShare = perBackup ?? LEAST_SHARE;
+  const defaultBytesPerStore = Math.floor(totalBytes / Math.max(1, storeCount));
+  const minBytesPerStore = bytesPerBackup ?? LEAST_SHARE;
   if (
-    perStore === undefined &&
-    perBackup !== undefined &&
-    perBackup <= total &&
-    perBackup > defaultBytesPerStore
+    bytesPerStore === undefined &&
+    bytesPerBackup !== undefined &&
+    bytesPerBackup <= totalBytes &&
+    bytesPerBackup > defaultBytesPerStore
   ) {
     findings.push({
       path: ['limits', 'stagingBytesPerBackup'],
-      message: `is more than limits.stagingBytes divided by the ${storeCount} stores: raise limits.stagingBytes to ${formatMebibytes(minShare * storeCount)}, or set limits.stagingBytesPerStore.`,
+      message: `is more than limits.stagingBytes divided by the ${storeCount} stores: raise limits.stagingBytes to ${formatMebibytes(minBytesPerStore * storeCount)}, or set limits.stagingBytesPerStore.`,
     });
-  } else if (perStore === undefined && defaultBytesPerStore < LEAST_SHARE) {
+  } else if (bytesPerStore === undefined && defaultBytesPerStore < LEAST_SHARE) {
     findings.push({
       path: ['limits', 'stagingBytes'],
       message: `is too little for ${storeCount} stores, each of which needs 32MiB: raise it to ${formatMebibytes(LEAST_SHARE * storeCount)}, or set limits.stagingBytesPerStore.`,
@@ -368,11 +372,11 @@ function checkWebhooks({ webhooks = [] }: ValidSections): Finding[] {
  * Reader restrictions are rejected where they would not hold, because operators can download whole snapshots.
  */
 function checkReaderRestrictions({ api }: ValidSections): Finding[] {
-  const lists = [
+  const grantLists = [
     [['api', 'keys'], api?.keys],
     [['api', 'openid', 'groups'], api?.openid?.groups],
   ] as const;
-  return lists.flatMap(([path, entries = []]) =>
+  return grantLists.flatMap(([path, entries = []]) =>
     entries.flatMap((entry, index) => {
       const roles = listRoles(entry);
       const createFinding = (name: string, message: string): Finding[] => [
@@ -413,7 +417,7 @@ function checkSecretsOutsideSharedFolder(
   folder: string,
 ): Finding[] {
   if (secrets === undefined) return [];
-  const root = path.resolve(folder, secrets.folder);
+  const secretsFolder = path.resolve(folder, secrets.folder);
   const files: [Finding['path'], string | undefined][] = [
     [['redis', 'urlFile'], redis?.urlFile],
     [['redis', 'tls', 'keyFile'], redis?.tls?.keyFile],
@@ -439,11 +443,11 @@ function checkSecretsOutsideSharedFolder(
       ]),
     ),
   ];
-  return files.flatMap(([at, file]) =>
-    file !== undefined && isInsideFolder(path.resolve(folder, file), root)
+  return files.flatMap(([settingPath, file]) =>
+    file !== undefined && isInsideFolder(path.resolve(folder, file), secretsFolder)
       ? [
           {
-            path: at,
+            path: settingPath,
             message:
               'is below secrets.folder, where any cluster registered through the API could use it as a password file. Move the file elsewhere.',
           },

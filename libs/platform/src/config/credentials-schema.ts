@@ -9,8 +9,8 @@ export type Credentials = Readonly<Partial<Record<CredentialField, string>>>;
 /** Total size of a cluster's attachments. They must also fit into one configuration object when compressed. */
 export const MAX_ATTACHMENT_BYTES = 1024 * 1024;
 
-const credentialSchema = (longest: number, description: string) =>
-  z.string().min(1).max(longest).nullable().optional().meta({ description, writeOnly: true });
+const credentialSchema = (maxLength: number, description: string) =>
+  z.string().min(1).max(maxLength).nullable().optional().meta({ description, writeOnly: true });
 
 export const credentialsSchema = z
   .strictObject({

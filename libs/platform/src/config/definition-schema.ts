@@ -9,9 +9,9 @@ import { attachmentsSchema, credentialsSchema, storedSecretsSchema } from './cre
 const DAY_SECONDS = 86_400;
 
 /** Turns a function that returns an error message into a zod check. */
-function toZodCheck(problemOf: (text: string) => string | undefined) {
+function toZodCheck(findProblem: (text: string) => string | undefined) {
   return (context: z.core.ParsePayload<string>): void => {
-    const message = problemOf(context.value);
+    const message = findProblem(context.value);
     if (message !== undefined) context.issues.push({ code: 'custom', message, input: context.value });
   };
 }
@@ -196,11 +196,11 @@ function findTimeZoneProblem(timeZone: string): string | undefined {
 const RUNS_SAMPLED = 10;
 
 /** The shortest interval between two runs of a schedule, in milliseconds. */
-export function computeShortestInterval(
+export function computeShortestIntervalMs(
   { cron, timeZone }: Pick<ClusterSchedule, 'cron' | 'timeZone'>,
   now = new Date(),
 ): number {
-  const times = CronExpressionParser.parse(cron, { tz: timeZone, currentDate: now });
-  const runTimes = Array.from({ length: RUNS_SAMPLED }, () => times.next().getTime());
+  const cronExpression = CronExpressionParser.parse(cron, { tz: timeZone, currentDate: now });
+  const runTimes = Array.from({ length: RUNS_SAMPLED }, () => cronExpression.next().getTime());
   return Math.min(...runTimes.slice(1).map((time, at) => time - runTimes[at]!));
 }

@@ -34,7 +34,7 @@ export function configurationJsonSchema(): JsonSchema {
 export type Path = readonly (string | number)[];
 
 /** The keys that the schema allows at a path. */
-export function knownKeys(schema: JsonSchema, path: Path): string[] {
+export function listAllowedKeysAtPath(schema: JsonSchema, path: Path): string[] {
   let currentSchema: JsonSchema | undefined = schema;
   for (const segment of path) {
     if (typeof segment === 'number') currentSchema = currentSchema?.items;

@@ -45,7 +45,10 @@ export class LiveConfiguration {
    * @returns whether one of them changed, and the sections with other changes, which need a restart
    * @throws PlatformError `config.invalid` if a cluster needs a store that this process does not have; nothing is changed then
    */
-  replace(next: Configuration): { readonly changed: boolean; readonly needsRestart: string[] } {
+  applyReloadableSettings(next: Configuration): {
+    readonly changed: boolean;
+    readonly needsRestart: string[];
+  } {
     const problems = Object.values(next.clusters)
       .filter(({ store }) => !Object.hasOwn(this.view.stores, store))
       .map(({ name }) => ({

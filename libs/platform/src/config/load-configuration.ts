@@ -5,7 +5,7 @@ import { invalidConfigurationError, PlatformError, type Problem } from '../error
 import { assembleConfiguration } from './assemble.ts';
 import { checkConsistency, findPoliciesThatKeepNothing, type ValidSections } from './check-consistency.ts';
 import { type Configuration, type RedisConfig } from './configuration.ts';
-import { configurationJsonSchema, knownKeys, formatPath } from './json-schema.ts';
+import { configurationJsonSchema, listAllowedKeysAtPath, formatPath } from './json-schema.ts';
 import { type Finding, toFindings } from './problems/validation-messages.ts';
 import { findRedisUrlProblem } from './schema/services-schema.ts';
 import {
@@ -89,44 +89,50 @@ function validateAndAssemble(
       { path: '', line: 1, column: 1, message: 'This is not a map of keys and values.' },
     ]);
   }
-  const settings = listEnvironmentSettings(schema);
-  const { value, setBy } = withEnvironmentOverrides(withoutEmptySections(input), settings, environment);
-  const parseResult = fileSchema.safeParse(value);
-  const validSections = parseValidSections(value);
+  const environmentSettings = listEnvironmentSettings(schema);
+  const { value: mergedInput, setBy: variableByPath } = withEnvironmentOverrides(
+    withoutEmptySections(input),
+    environmentSettings,
+    environment,
+  );
+  const parseResult = fileSchema.safeParse(mergedInput);
+  const validSections = parseValidSections(mergedInput);
   const retentionFindings = findPoliciesThatKeepNothing(validSections);
   const findings: Finding[] = [
-    ...toFindings(parseResult.error?.issues ?? [], value, (at) => knownKeys(schema, at)),
+    ...toFindings(parseResult.error?.issues ?? [], mergedInput, (settingPath) =>
+      listAllowedKeysAtPath(schema, settingPath),
+    ),
     ...checkConsistency(validSections, {
       folder,
-      stores: getSection(value, 'stores'),
-      clusters: getSection(value, 'clusters'),
+      stores: getSection(mergedInput, 'stores'),
+      clusters: getSection(mergedInput, 'clusters'),
     }),
     ...retentionFindings.filter(({ isTolerated }) => !isTolerated),
   ];
-  const redis = resolveRedisUrl(
+  const redisUrlOrFinding = resolveRedisUrl(
     parseResult.data?.redis,
-    setBy.has('redis.url') || setBy.has('redis.urlFile'),
+    variableByPath.has('redis.url') || variableByPath.has('redis.urlFile'),
     folder,
   );
-  if ('message' in redis) findings.push(redis);
+  if ('message' in redisUrlOrFinding) findings.push(redisUrlOrFinding);
   const toleratedProblems = retentionFindings
     .filter(({ isTolerated }) => isTolerated)
-    .map((finding) => addSourceLocationToFinding(finding, source, setBy));
+    .map((finding) => addSourceLocationToFinding(finding, source, variableByPath));
   const variableProblems = source?.variables ?? [];
   const problems = [
     ...variableProblems,
     ...findings
-      .map((finding) => addSourceLocationToFinding(finding, source, setBy))
+      .map((finding) => addSourceLocationToFinding(finding, source, variableByPath))
       // A missing variable is reported once, without the follow-up error about its empty value.
-      .filter((problem) => !variableProblems.some(({ path: at }) => at === problem.path)),
+      .filter((problem) => !variableProblems.some(({ path: settingPath }) => settingPath === problem.path)),
   ];
-  if (!parseResult.success || 'message' in redis || problems.length > 0)
+  if (!parseResult.success || 'message' in redisUrlOrFinding || problems.length > 0)
     throw invalidConfigurationError(file, [...problems, ...toleratedProblems]);
   return assembleConfiguration(parseResult.data, {
     file,
     folder,
-    redis,
-    unknownVariables: findUnknownVariables(settings, Object.keys(environment)),
+    redis: redisUrlOrFinding,
+    unknownVariables: findUnknownVariables(environmentSettings, Object.keys(environment)),
     tolerated: toleratedProblems,
   });
 }
@@ -222,11 +228,12 @@ function resolveRedisUrl(
 }
 
 function addSourceLocationToFinding(
-  { path: at, message }: Finding,
+  { path: settingPath, message }: Finding,
   source: Source | undefined,
-  setBy: ReadonlyMap<string, string>,
+  variableByPath: ReadonlyMap<string, string>,
 ): Problem {
-  const variable = setBy.get(at.filter((segment) => typeof segment === 'string').join('.'));
-  if (variable !== undefined) return { path: `${formatPath(at)} (of the variable ${variable})`, message };
-  return { path: formatPath(at), ...source?.positionOf(at), message };
+  const variable = variableByPath.get(settingPath.filter((segment) => typeof segment === 'string').join('.'));
+  if (variable !== undefined)
+    return { path: `${formatPath(settingPath)} (of the variable ${variable})`, message };
+  return { path: formatPath(settingPath), ...source?.findKeyPosition(settingPath), message };
 }

@@ -43,7 +43,7 @@ function buildSchemaDocument(): string {
 
 /** The tables of docs/reference/configuration.md: a heading and a table for each section. */
 function formatKeyTables(): string {
-  const variables = new Map(
+  const variableByPath = new Map(
     listEnvironmentSettings(configurationJsonSchema()).map(({ path, variable }) => [
       path.join('.'),
       [VARIABLE_ALIASES[variable], variable].find((name) => name !== undefined)!,
@@ -54,8 +54,8 @@ function formatKeyTables(): string {
       const rows = listKeyRows(schema, section)
         .filter((row) => row.schema.deprecated !== true)
         .map(
-          ({ path, schema: key, isRequired }) =>
-            `| \`${path}\` | ${describeType(key)} | ${isRequired ? 'required' : describeDefault(key)} | ${escapeMarkdownTableCell(key.description ?? '')} | ${formatVariableCell(variables.get(path))} |`,
+          ({ path, schema: keySchema, isRequired }) =>
+            `| \`${path}\` | ${describeType(keySchema)} | ${isRequired ? 'required' : describeDefault(keySchema)} | ${escapeMarkdownTableCell(keySchema.description ?? '')} | ${formatVariableCell(variableByPath.get(path))} |`,
         );
       return [
         `### \`${section}\``,

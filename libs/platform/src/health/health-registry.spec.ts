@@ -9,13 +9,20 @@ const fails = (error: Error) => (): Promise<never> => Promise.reject(error);
 describe('readiness', () => {
   it('depends only on critical checks, and reports the others', async () => {
     const health = createHealthRegistry();
-    health.readiness('redis', () => Promise.resolve({ ms: 1 }), { critical: true });
-    health.readiness('store main', fails(new KlosetError('storage.unreachable', 'It does not answer.')), {
+    health.registerReadinessCheck('redis', () => Promise.resolve({ ms: 1 }), { critical: true });
+    health.registerReadinessCheck(
+      'store main',
+      fails(new KlosetError('storage.unreachable', 'It does not answer.')),
+      {
+        critical: false,
+      },
+    );
+    expect((await health.checkReadiness()).checks['store main']).toEqual({
       critical: false,
+      status: 'unknown',
     });
-    expect((await health.ready()).checks['store main']).toEqual({ critical: false, status: 'unknown' });
     await sleep(0);
-    expect(await health.ready()).toEqual({
+    expect(await health.checkReadiness()).toEqual({
       status: 'ok',
       checks: {
         redis: { critical: true, status: 'ok', details: { ms: 1 } },
@@ -27,14 +34,17 @@ describe('readiness', () => {
         },
       },
     });
-    health.readiness('disk', fails(new Error('full')), { critical: true });
-    expect(await health.ready()).toMatchObject({ status: 'failed', checks: { disk: { message: 'full' } } });
+    health.registerReadinessCheck('disk', fails(new Error('full')), { critical: true });
+    expect(await health.checkReadiness()).toMatchObject({
+      status: 'failed',
+      checks: { disk: { message: 'full' } },
+    });
   });
 
   it('does not wait for a non-critical check that hangs', async () => {
     const health = createHealthRegistry();
-    health.readiness('store main', never, { critical: false });
-    expect(await health.ready()).toMatchObject({ status: 'ok' });
+    health.registerReadinessCheck('store main', never, { critical: false });
+    expect(await health.checkReadiness()).toMatchObject({ status: 'ok' });
   });
 
   it('fails if a critical check hangs', async () => {
@@ -44,8 +54,8 @@ describe('readiness', () => {
       signal.addEventListener('abort', () => (aborted = true));
       return never();
     };
-    health.readiness('redis', hangs, { critical: true, timeoutMs: 10 });
-    expect(await health.ready()).toMatchObject({
+    health.registerReadinessCheck('redis', hangs, { critical: true, timeoutMs: 10 });
+    expect(await health.checkReadiness()).toMatchObject({
       status: 'failed',
       checks: { redis: { message: 'redis did not answer within 0.01 s.' } },
     });
@@ -60,33 +70,38 @@ describe('readiness', () => {
       await sleep(1);
       return undefined;
     };
-    health.readiness('redis', check, { critical: true, freshMs: 60_000 });
-    await Promise.all([health.ready(), health.ready()]);
-    await health.ready();
+    health.registerReadinessCheck('redis', check, { critical: true, freshMs: 60_000 });
+    await Promise.all([health.checkReadiness(), health.checkReadiness()]);
+    await health.checkReadiness();
     expect(looks).toBe(1);
   });
 
   it('reports no secrets', async () => {
     const health = createHealthRegistry();
-    health.readiness('redis', fails(new Error('redis://:hunter2@redis refused')), { critical: true });
-    expect(JSON.stringify(await health.ready())).not.toContain('hunter2');
+    health.registerReadinessCheck('redis', fails(new Error('redis://:hunter2@redis refused')), {
+      critical: true,
+    });
+    expect(JSON.stringify(await health.checkReadiness())).not.toContain('hunter2');
   });
 });
 
 describe('liveness', () => {
   it('does not depend on readiness checks', async () => {
     const health = createHealthRegistry();
-    health.readiness('redis', fails(new Error('away')), { critical: true });
-    const takeBack = health.liveness('worker of chunks', fails(new Error('it has stopped')));
-    expect(await health.live()).toMatchObject({ status: 'failed', checks: { 'worker of chunks': {} } });
+    health.registerReadinessCheck('redis', fails(new Error('away')), { critical: true });
+    const takeBack = health.registerLivenessCheck('worker of chunks', fails(new Error('it has stopped')));
+    expect(await health.checkLiveness()).toMatchObject({
+      status: 'failed',
+      checks: { 'worker of chunks': {} },
+    });
     takeBack();
-    health.liveness('worker of chunks', fine);
-    expect(await health.live()).toMatchObject({ status: 'ok' });
+    health.registerLivenessCheck('worker of chunks', fine);
+    expect(await health.checkLiveness()).toMatchObject({ status: 'ok' });
   });
 
   it('rejects two checks with the same name', () => {
     const health = createHealthRegistry();
-    health.liveness('worker', fine);
-    expect(() => health.liveness('worker', fine)).toThrow('two health checks called worker');
+    health.registerLivenessCheck('worker', fine);
+    expect(() => health.registerLivenessCheck('worker', fine)).toThrow('two health checks called worker');
   });
 });

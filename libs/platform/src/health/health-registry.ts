@@ -15,32 +15,32 @@ export interface HealthReport {
 /** The named readiness and liveness checks of a process. */
 export interface HealthRegistry {
   /** Registers a check of a dependency, such as Redis or a store. @returns a function that removes it */
-  readiness(name: string, check: HealthCheck, options: ReadinessOptions): () => void;
+  registerReadinessCheck(name: string, check: HealthCheck, options: ReadinessOptions): () => void;
   /** Registers a check of an internal part, such as a worker's loop, whose failure needs a restart. */
-  liveness(name: string, check: HealthCheck, options?: CheckOptions): () => void;
+  registerLivenessCheck(name: string, check: HealthCheck, options?: CheckOptions): () => void;
   /**
    * Waits only for critical checks, because probes have short timeouts. The others report their last result.
    */
-  ready(): Promise<HealthReport>;
-  live(): Promise<HealthReport>;
+  checkReadiness(): Promise<HealthReport>;
+  checkLiveness(): Promise<HealthReport>;
 }
 
 interface Registered {
   readonly critical: boolean;
-  readonly look: () => Promise<CheckReport>;
-  readonly last: () => CheckReport;
+  readonly runOrGetCached: () => Promise<CheckReport>;
+  readonly getLastReport: () => CheckReport;
 }
 
 export function createHealthRegistry(): HealthRegistry {
-  const readiness = new Map<string, Registered>();
-  const liveness = new Map<string, Registered>();
+  const readinessChecks = new Map<string, Registered>();
+  const livenessChecks = new Map<string, Registered>();
   return {
-    readiness: (name, check, { critical, ...options }) =>
-      registerCheck(readiness, name, { critical, ...createCachedCheck(name, check, options) }),
-    liveness: (name, check, options = {}) =>
-      registerCheck(liveness, name, { critical: true, ...createCachedCheck(name, check, options) }),
-    ready: () => buildReport(readiness),
-    live: () => buildReport(liveness),
+    registerReadinessCheck: (name, check, { critical, ...options }) =>
+      registerCheck(readinessChecks, name, { critical, ...createCachedCheck(name, check, options) }),
+    registerLivenessCheck: (name, check, options = {}) =>
+      registerCheck(livenessChecks, name, { critical: true, ...createCachedCheck(name, check, options) }),
+    checkReadiness: () => buildReport(readinessChecks),
+    checkLiveness: () => buildReport(livenessChecks),
   };
 }
 
@@ -54,9 +54,9 @@ function registerCheck(checks: Map<string, Registered>, name: string, check: Reg
 
 async function buildReport(checks: ReadonlyMap<string, Registered>): Promise<HealthReport> {
   const reports = await Promise.all(
-    [...checks].map(async ([name, { critical, look, last }]) => {
-      const pendingReport = look();
-      return [name, { critical, ...(critical ? await pendingReport : last()) }] as const;
+    [...checks].map(async ([name, { critical, runOrGetCached, getLastReport }]) => {
+      const pendingReport = runOrGetCached();
+      return [name, { critical, ...(critical ? await pendingReport : getLastReport()) }] as const;
     }),
   );
   const hasCriticalFailure = reports.some(([, { status, critical }]) => critical && status === 'failed');
@@ -92,18 +92,18 @@ const RESULT_CACHE_MS = 2000;
 function createCachedCheck(
   name: string,
   check: HealthCheck,
-  { timeoutMs = TIMEOUT_MS, freshMs = RESULT_CACHE_MS }: CheckOptions,
-): { look: () => Promise<CheckReport>; last: () => CheckReport } {
+  { timeoutMs = TIMEOUT_MS, freshMs: cacheTtlMs = RESULT_CACHE_MS }: CheckOptions,
+): { runOrGetCached: () => Promise<CheckReport>; getLastReport: () => CheckReport } {
   let runningCheck: Promise<CheckReport> | undefined;
   let lastReport: CheckReport = { status: 'unknown' };
   let staleAt = -Infinity;
   return {
-    last: () => lastReport,
-    look() {
+    getLastReport: () => lastReport,
+    runOrGetCached() {
       if (performance.now() < staleAt) return Promise.resolve(lastReport);
       runningCheck ??= runCheck(name, check, timeoutMs).then((report) => {
         lastReport = report;
-        staleAt = performance.now() + freshMs;
+        staleAt = performance.now() + cacheTtlMs;
         runningCheck = undefined;
         return report;
       });
@@ -121,7 +121,7 @@ async function runCheck(name: string, check: HealthCheck, timeoutMs: number): Pr
     });
     return details === undefined ? { status: 'ok' } : { status: 'ok', details };
   } catch (error) {
-    const code = isKlosetError(error) ? { code: error.code } : {};
-    return { status: 'failed', ...code, message: withoutSecrets(describeError(error)) };
+    const codeField = isKlosetError(error) ? { code: error.code } : {};
+    return { status: 'failed', ...codeField, message: withoutSecrets(describeError(error)) };
   }
 }

@@ -33,7 +33,7 @@ describe('health and metrics over HTTP', () => {
   });
 
   it('answers probes with a status code and JSON details', async () => {
-    health.readiness('redis', () => Promise.reject(new Error('away')), { critical: true });
+    health.registerReadinessCheck('redis', () => Promise.reject(new Error('away')), { critical: true });
     const ready = await ask('/readyz');
     expect(ready.status).toBe(503);
     expect(JSON.parse(ready.body)).toEqual({

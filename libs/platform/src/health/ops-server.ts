@@ -66,7 +66,7 @@ async function buildOpsResponse(
     };
   }
   if (path !== '/healthz' && path !== '/readyz') return undefined;
-  const report = path === '/healthz' ? await health.live() : await health.ready();
+  const report = path === '/healthz' ? await health.checkLiveness() : await health.checkReadiness();
   return {
     status: report.status === 'ok' ? 200 : 503,
     type: 'application/json; charset=utf-8',

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { isSpanContextValid, trace } from '@opentelemetry/api';
-import { describeError, isKlosetError, printable } from '@etcd-kloset/errors';
+import { describeError, isKlosetError, escapeForTerminal } from '@etcd-kloset/errors';
 import pino, { type DestinationStream } from 'pino';
 import type { LoggerService } from '@nestjs/common';
 import { type LogLevel } from '../config/schema/services-schema.ts';
@@ -53,7 +53,7 @@ export function createLogger({ service, level = 'info', destination }: LoggerOpt
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
     },
-    escapeControlCharacters(
+    withControlCharsEscaped(
       destination ??
         (process.stdout.isTTY
           ? createTerminalLogStream(process.stdout)
@@ -64,8 +64,8 @@ export function createLogger({ service, level = 'info', destination }: LoggerOpt
 }
 
 /** Escapes the terminal control characters that JSON leaves unescaped. */
-function escapeControlCharacters(destination: DestinationStream): DestinationStream {
-  return { write: (line) => destination.write(printable(line)) };
+function withControlCharsEscaped(destination: DestinationStream): DestinationStream {
+  return { write: (line) => destination.write(escapeForTerminal(line)) };
 }
 
 function wrapPino(pinoLogger: pino.Logger, boundFields: LogFields): Logger {
@@ -117,7 +117,7 @@ function buildErrorFields(error: unknown): Record<string, unknown> {
 
 /** Formats JSON log lines for a terminal: time, level, message and fields. */
 export function createTerminalLogStream(output: { write(text: string): unknown }): DestinationStream {
-  return { write: (line) => void output.write(printable(formatTerminalLine(line))) };
+  return { write: (line) => void output.write(escapeForTerminal(formatTerminalLine(line))) };
 }
 
 function formatTerminalLine(line: string): string {
@@ -129,8 +129,8 @@ function formatTerminalLine(line: string): string {
       ([name, value]) =>
         ` ${name}=${typeof value === 'string' && !value.includes('\n') ? value : JSON.stringify(value)}`,
     );
-  const head = `${timeOfDay} ${String(level).padEnd(5)} ${String(service)}: ${String(msg)}${formattedFields.join('')}\n`;
-  return head + formatTerminalError(error);
+  const firstLine = `${timeOfDay} ${String(level).padEnd(5)} ${String(service)}: ${String(msg)}${formattedFields.join('')}\n`;
+  return firstLine + formatTerminalError(error);
 }
 
 function formatTerminalError(error: unknown): string {

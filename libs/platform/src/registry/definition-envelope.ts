@@ -56,7 +56,7 @@ export function readSecretsPayload(rawEnvelope: unknown): SecretsPayload {
   return payloadSchema.safeParse(rawEnvelope).data?.payload ?? {};
 }
 
-export function withoutPayload(rawEnvelope: unknown): unknown {
+export function withoutSecretsPayload(rawEnvelope: unknown): unknown {
   if (typeof rawEnvelope !== 'object' || rawEnvelope === null || !('payload' in rawEnvelope))
     return rawEnvelope;
   const { payload: _, ...envelope } = rawEnvelope;
@@ -83,13 +83,13 @@ export function buildSignedEnvelope(
   definition: unknown,
   { secretsFolder }: Pick<Author, 'secretsFolder'> = {},
   signing?: Signing,
-  fallback?: unknown,
+  olderReleaseDefinition?: unknown,
 ): DefinitionEnvelope {
   const signValue = (value: unknown): Envelope =>
     buildEnvelope(ring, name, JSON.stringify(value), secretsFolder, signing);
-  return fallback === undefined
+  return olderReleaseDefinition === undefined
     ? signValue(definition)
-    : { ...signValue(fallback), full: signValue(definition) };
+    : { ...signValue(olderReleaseDefinition), full: signValue(definition) };
 }
 
 /** Re-signs an existing definition with the API's key. @throws TypeError if it is not a definition */
@@ -104,10 +104,11 @@ export function signExistingDefinition(
   const signedEnvelope = buildEnvelope(ring, name, envelope.text, envelope.secretsFolder, signing);
   // The stored fallback is not what the administrator reviewed, so it is built again.
   const { data: definition } = storedDefinitionSchema.safeParse(tryParseJson(envelope.text));
-  const fallback = definition && buildDefinitionForOlderReleases(definition, envelope.secretsFolder);
-  return fallback === undefined
+  const olderReleaseDefinition =
+    definition && buildDefinitionForOlderReleases(definition, envelope.secretsFolder);
+  return olderReleaseDefinition === undefined
     ? signedEnvelope
-    : { ...buildSignedEnvelope(ring, name, fallback, envelope, signing), full: signedEnvelope };
+    : { ...buildSignedEnvelope(ring, name, olderReleaseDefinition, envelope, signing), full: signedEnvelope };
 }
 
 function buildEnvelope(
@@ -125,7 +126,7 @@ function buildEnvelope(
     ...(ring.clusterOnly === undefined
       ? { store: computeDefinitionMac(ring, undefined, epoch, name, text) }
       : {}),
-    cluster: computeDefinitionMac(ring, ring.clusterIdOf(name), epoch, name, text),
+    cluster: computeDefinitionMac(ring, ring.getClusterId(name), epoch, name, text),
     ...(secretsFolder === undefined ? {} : { secretsFolder }),
     ...(signing === undefined ? {} : { api: signAsApi(ring, name, text, secretsFolder, signing) }),
   };
@@ -136,9 +137,12 @@ function signAsApi(
   name: string,
   text: string,
   secretsFolder: string | undefined,
-  { key, number }: Signing,
+  { key, number: versionNumber }: Signing,
 ): DefinitionEnvelope['api'] {
-  return { number, signature: signFields({ store, name, number, text, secretsFolder }, key) };
+  return {
+    number: versionNumber,
+    signature: signFields({ store, name, number: versionNumber, text, secretsFolder }, key),
+  };
 }
 
 /**
@@ -155,7 +159,7 @@ export function verifyAndReadDefinition(ring: KeyRing, name: string, rawEnvelope
   const givenMac = isStoreWideKey ? envelope.store : envelope.cluster;
   const expectedMac = computeDefinitionMac(
     ring,
-    isStoreWideKey ? undefined : ring.clusterIdOf(name),
+    isStoreWideKey ? undefined : ring.getClusterId(name),
     epoch,
     name,
     text,
@@ -185,7 +189,7 @@ export function readUnverifiedDefinition(rawEnvelope: unknown): unknown {
 }
 
 /** The cluster labels in a definition, read without verifying the definition. */
-export function readLabels(rawEnvelope: unknown): Labels | undefined {
+export function readUnverifiedLabels(rawEnvelope: unknown): Labels | undefined {
   return z.object({ labels: labelsSchema }).safeParse(readUnverifiedDefinition(rawEnvelope)).data?.labels;
 }
 
@@ -253,9 +257,9 @@ function toSignedBytes({ store, name, number, text, secretsFolder }: SignedField
  */
 export async function isRewrittenByBackup(
   cluster: Cluster,
-  { version, sealed }: Pick<RegistryEntry, 'version' | 'sealed'>,
+  { version, sealed: rawEnvelope }: Pick<RegistryEntry, 'version' | 'sealed'>,
   signedVersion: number,
-  { known }: Pick<DefinitionKeys, 'known'>,
+  { known: trustedPublicKeys }: Pick<DefinitionKeys, 'known'>,
 ): Promise<boolean> {
   if (signedVersion > version) return false;
   let currentVersion = version;
@@ -264,8 +268,12 @@ export async function isRewrittenByBackup(
     if (previousDefinition === undefined || previousDefinition.number <= signedVersion) return true;
     if (previousDefinition.removed) return false;
     const { name, number, definition } = previousDefinition;
-    const isSignedByApi = readSignedVersion(cluster.ring, name, definition, known) !== undefined;
-    if (isSignedByApi && !isDeepStrictEqual(withoutPayload(definition), withoutPayload(sealed))) return false;
+    const isSignedByApi = readSignedVersion(cluster.ring, name, definition, trustedPublicKeys) !== undefined;
+    if (
+      isSignedByApi &&
+      !isDeepStrictEqual(withoutSecretsPayload(definition), withoutSecretsPayload(rawEnvelope))
+    )
+      return false;
     currentVersion = number;
   }
 }

@@ -21,10 +21,10 @@ export function buildDefinitionForOlderReleases(
   secretsFolder: string | undefined,
   previous?: ClusterDefinition & { readonly secretsFolder?: string | undefined },
 ): StoredDefinitionInput | undefined {
-  const { allowedEndpoints, credentialsTag, storedSecrets, ...fallback } = definition;
+  const { allowedEndpoints, credentialsTag, storedSecrets, ...compatibleDefinition } = definition;
   if ((allowedEndpoints ?? credentialsTag ?? storedSecrets) === undefined) return undefined;
   // Older releases cannot filter advertised URLs. The given endpoints were checked when the definition was saved.
-  if (allowedEndpoints !== undefined) fallback.onlyEndpoints = true;
+  if (allowedEndpoints !== undefined) compatibleDefinition.onlyEndpoints = true;
 
   const placeholder = secretsFolder === undefined ? PLACEHOLDER : `${secretsFolder}/${PLACEHOLDER}`;
   const hasSameFolderAndEndpoints =
@@ -32,13 +32,13 @@ export function buildDefinitionForOlderReleases(
   const previousDefinition = hasSameFolderAndEndpoints ? previous : undefined;
   for (const field of storedSecrets?.credentials?.fields ?? []) {
     if (field === 'password')
-      fallback.auth = {
+      compatibleDefinition.auth = {
         user: definition.auth!.user,
         passwordFile: previousDefinition?.auth?.passwordFile ?? placeholder,
       };
     else
-      fallback.tls = {
-        ...fallback.tls,
+      compatibleDefinition.tls = {
+        ...compatibleDefinition.tls,
         [`${field}File`]: previousDefinition?.tls?.[`${field}File`] ?? placeholder,
       };
   }
@@ -46,6 +46,8 @@ export function buildDefinitionForOlderReleases(
     ({ name }) => previousDefinition?.attach?.find((file) => file.split('/').at(-1) === name) ?? placeholder,
   );
   if (attachedPaths.length > 0)
-    fallback.attach = [...new Set([...attachedPaths, ...(fallback.attach ?? [])])].slice(0, 50);
-  return fallback;
+    compatibleDefinition.attach = [
+      ...new Set([...attachedPaths, ...(compatibleDefinition.attach ?? [])]),
+    ].slice(0, 50);
+  return compatibleDefinition;
 }

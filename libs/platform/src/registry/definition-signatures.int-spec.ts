@@ -61,7 +61,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       onlyEndpoints: false,
     });
     // Older releases do not read `full`.
-    const [entry] = (await createRegistryCache(place.redis).all([])).entries;
+    const [entry] = (await createRegistryCache(place.redis).listEntries([])).entries;
     const { full: _, ...outer } = entry!.sealed as { full: unknown };
     await writeWith(createCredentialRing(issueWriterCredential(place.main.bundle)), 'prod', {
       definition: outer,
@@ -86,7 +86,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       const ring = createCredentialRing(issueWriterCredential(place.main.bundle, 'prod'));
       await writeAs('prod', { definition: buildSignedEnvelope(ring, 'prod', evil) });
       const registry = place.newRegistry();
-      expect(await registry.rebuild()).toEqual([
+      expect(await registry.rebuildCache()).toEqual([
         expect.objectContaining({ kind: 'unreadable', store: 'main', cluster: 'prod' }),
       ]);
       expect(await registry.get('prod')).toBeUndefined();
@@ -98,9 +98,9 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
     it('that was moved from another cluster is ignored', async () => {
       const registry = place.newRegistry();
       await registry.save(sampleDefinition('test'));
-      const [entry] = (await createRegistryCache(place.redis).all([])).entries;
+      const [entry] = (await createRegistryCache(place.redis).listEntries([])).entries;
       await writeAs('prod', { definition: entry!.sealed });
-      await registry.rebuild();
+      await registry.rebuildCache();
       expect(await listClusterVersions(registry)).toEqual(['main/test@1']);
     });
 
@@ -121,7 +121,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
         );
         expect(await registry.get('prod')).toBeUndefined();
         expect(await registry.list()).toEqual([]);
-        expect(registry.problems()).toHaveLength(1);
+        expect(registry.listProblems()).toHaveLength(1);
       }
       await place.redis.client.hset(
         keys.registry(place.redis.prefix),
@@ -130,7 +130,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
         'garbage',
         'x',
       );
-      await registry.rebuild();
+      await registry.rebuildCache();
       expect((await registry.get('prod'))?.endpoints).toEqual([ENDPOINT]);
     });
 
@@ -139,7 +139,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       await registry.save(sampleDefinition('prod'));
       await registry.save(sampleDefinition('test'));
       await writeAs('prod', 'removed');
-      await registry.rebuild();
+      await registry.rebuildCache();
       expect(await listClusterVersions(registry)).toEqual(['main/test@1']);
     });
   });
@@ -160,7 +160,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
         'main/prod',
         JSON.stringify({ version, sealed: rawEnvelope }),
       );
-    const copied = async () => (await createRegistryCache(place.redis).all([])).entries[0]!;
+    const copied = async () => (await createRegistryCache(place.redis).listEntries([])).entries[0]!;
 
     it('uses what it signed, and nothing that has only a store MAC', async () => {
       const registry = place.newRegistry({ definitionKeys: api });
@@ -177,7 +177,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
         await putIntoStore({ definition: { ...forge(), ...change } });
         await place.redis.client.flushall();
         const later = place.newRegistry({ definitionKeys: worker });
-        expect(await later.rebuild()).toEqual([
+        expect(await later.rebuildCache()).toEqual([
           expect.objectContaining({ message: expect.stringContaining('services sign') as string }),
         ]);
         expect(await later.get('prod')).toBeUndefined();
@@ -209,7 +209,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       await place.redis.client.flushall();
       const reader = place.newRegistry({ definitionKeys: worker });
       expect(await reader.getFromStore('prod')).toBeUndefined();
-      expect(reader.problems()).toEqual([
+      expect(reader.listProblems()).toEqual([
         expect.objectContaining({
           message: expect.stringContaining('was replayed over a newer one') as string,
         }),

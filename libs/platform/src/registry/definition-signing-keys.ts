@@ -39,16 +39,17 @@ export function parseDefinitionKeys(
       isRequired: false,
     };
   }
-  const keys = (
+  const publicKeys = (
     normalizePem(publicKeyText).match(/-----BEGIN PUBLIC KEY-----[^]*?-----END PUBLIC KEY-----/g) ?? []
   ).map((pem) => requireEd25519(() => createPublicKey(pem)));
-  if (keys.length === 0) throw badKeyError('The file of definitions.publicKeyFile holds no public key.');
-  if (signingKey !== undefined && !keys.some((key) => key.equals(createPublicKey(signingKey)))) {
+  if (publicKeys.length === 0)
+    throw badKeyError('The file of definitions.publicKeyFile holds no public key.');
+  if (signingKey !== undefined && !publicKeys.some((key) => key.equals(createPublicKey(signingKey)))) {
     throw badKeyError(
       'definitions.publicKeyFile lacks the public key for definitions.signingKeyFile, so workers would ignore the definitions that it signs.',
     );
   }
-  return { signing: signingKey, known: keys, isRequired: true };
+  return { signing: signingKey, known: publicKeys, isRequired: true };
 }
 
 /** @throws PlatformError `definitions.bad-key` */
@@ -100,8 +101,12 @@ interface Ordered extends Pick<Order, 'folder' | 'snapshot' | 'until' | 'request
 const ORDER_LIFETIME_MS = 3_600_000;
 
 /** @throws PlatformError `definitions.no-key` */
-export function signOrder({ signing }: Pick<DefinitionKeys, 'signing'>, orderFields: Ordered): string {
-  if (signing !== undefined) return sign(null, toSignedBytes(orderFields), signing).toString('base64url');
+export function signMaintenanceOrder(
+  { signing: signingKey }: Pick<DefinitionKeys, 'signing'>,
+  orderFields: Ordered,
+): string {
+  if (signingKey !== undefined)
+    return sign(null, toSignedBytes(orderFields), signingKey).toString('base64url');
   throw new PlatformError(
     'definitions.no-key',
     'The API has no signing key, so the maintenance worker would reject this request.',
@@ -113,14 +118,14 @@ export function signOrder({ signing }: Pick<DefinitionKeys, 'signing'>, orderFie
 }
 
 export function isOrderSignedAndUnexpired(
-  { known }: Pick<DefinitionKeys, 'known'>,
+  { known: trustedPublicKeys }: Pick<DefinitionKeys, 'known'>,
   orderFields: Ordered,
   signature: string,
   now = Date.now(),
 ): boolean {
   if (Math.abs(now - Date.parse(orderFields.requestedAt)) > ORDER_LIFETIME_MS) return false;
   const bytes = toSignedBytes(orderFields);
-  return known.some((key) => verify(null, bytes, key, Buffer.from(signature, 'base64url')));
+  return trustedPublicKeys.some((key) => verify(null, bytes, key, Buffer.from(signature, 'base64url')));
 }
 
 function toSignedBytes({ store, task, folder, snapshot, until, requestedAt }: Ordered): Buffer {

@@ -10,7 +10,7 @@ import {
 import { isCanonicalRelativePath } from '../config/file-paths.ts';
 import { PlatformError, formatProblem } from '../errors.ts';
 import { type Finding, toFindings } from '../config/problems/validation-messages.ts';
-import { type JsonSchema, knownKeys, formatPath } from '../config/json-schema.ts';
+import { type JsonSchema, listAllowedKeysAtPath, formatPath } from '../config/json-schema.ts';
 import { type Author } from './registry-types.ts';
 
 /**
@@ -39,7 +39,7 @@ function parseDefinitionWithSchema(
   const parseResult = schema.safeParse(input);
   const findings = parseResult.success
     ? findRuleViolations(parseResult.data, author)
-    : toFindings(parseResult.error.issues, input, (at) => knownKeys(getJsonSchema(), at));
+    : toFindings(parseResult.error.issues, input, (at) => listAllowedKeysAtPath(getJsonSchema(), at));
   if (!parseResult.success || findings.length > 0) throw invalidDefinitionError(findings);
   const { data } = parseResult;
   return {
@@ -142,11 +142,11 @@ function findRuleViolations(
   if (tls !== undefined && (tls.certFile === undefined) !== (tls.keyFile === undefined)) {
     findings.push({ path: ['tls'], message: 'needs both certFile and keyFile, or neither.' });
   }
-  const names = [
+  const attachmentNames = [
     ...attach.map((file) => path.posix.basename(file)),
     ...(storedSecrets?.attachments ?? []).map(({ name }) => name),
   ];
-  if (new Set(names).size < names.length)
+  if (new Set(attachmentNames).size < attachmentNames.length)
     findings.push({ path: ['attach'], message: 'has two files with the same name.' });
   if (requireProof && proof === 'none') {
     findings.push({ path: ['requireProof'], message: 'cannot be combined with proof: none.' });

@@ -28,8 +28,8 @@ export function toCacheField({ store, name }: Pick<RegistryEntry, 'store' | 'nam
   return `${store}/${name}`;
 }
 
-export function encodeEntry({ version, sealed }: RegistryEntry): string {
-  return JSON.stringify({ version, sealed });
+export function encodeEntry({ version, sealed: rawEnvelope }: RegistryEntry): string {
+  return JSON.stringify({ version, sealed: rawEnvelope });
 }
 
 /** @returns undefined for a malformed entry */
@@ -37,8 +37,8 @@ function decodeEntry(field: string, text: string): RegistryEntry | undefined {
   const slash = field.indexOf('/');
   if (slash < 1) return undefined;
   try {
-    const { version, sealed } = cachedEntrySchema.parse(JSON.parse(text));
-    return { store: field.slice(0, slash), name: field.slice(slash + 1), version, sealed };
+    const { version, sealed: rawEnvelope } = cachedEntrySchema.parse(JSON.parse(text));
+    return { store: field.slice(0, slash), name: field.slice(slash + 1), version, sealed: rawEnvelope };
   } catch {
     return undefined;
   }
@@ -80,12 +80,12 @@ export interface CachedEntry extends RegistryEntry {
 export interface RegistryCache {
   /** The entries with this name in the order of `stores`, and the stores that were never cached. */
   find(name: string, stores: readonly string[]): Promise<{ entries: CachedEntry[]; unread: string[] }>;
-  all(stores: readonly string[]): Promise<{ entries: CachedEntry[]; unread: string[] }>;
-  put(entry: RegistryEntry): Promise<void>;
+  listEntries(stores: readonly string[]): Promise<{ entries: CachedEntry[]; unread: string[] }>;
+  putUnlessOutdated(entry: RegistryEntry): Promise<void>;
   /** Replaces or deletes `oldEntry`, unless it has changed. */
-  exchange(oldEntry: CachedEntry, entry: RegistryEntry | undefined): Promise<void>;
+  compareAndSwap(oldEntry: CachedEntry, entry: RegistryEntry | undefined): Promise<void>;
   /** Records that all of a store's definitions are cached. */
-  markRead(store: string): Promise<void>;
+  markStoreCached(store: string): Promise<void>;
 }
 
 export function createRegistryCache({
@@ -106,31 +106,31 @@ export function createRegistryCache({
       withCacheTimeout(async () => {
         if (stores.length === 0) return { entries: [], unread: [] };
         const fields = stores.map((store) => toCacheField({ store, name }));
-        const [texts, unreadStores] = await Promise.all([
+        const [texts, uncachedStores] = await Promise.all([
           client.hmget(registryKey, ...fields),
           listUncachedStores(stores),
         ]);
         return {
           entries: texts.flatMap((text, index) => parseCachedEntry(fields[index]!, text)),
-          unread: unreadStores,
+          unread: uncachedStores,
         };
       }),
-    all: (stores) =>
+    listEntries: (stores) =>
       withCacheTimeout(async () => {
-        const [fields, unreadStores] = await Promise.all([
+        const [fields, uncachedStores] = await Promise.all([
           client.hgetall(registryKey),
           listUncachedStores(stores),
         ]);
         return {
           entries: Object.entries(fields).flatMap(([field, text]) => parseCachedEntry(field, text)),
-          unread: unreadStores,
+          unread: uncachedStores,
         };
       }),
-    put: (entry) =>
+    putUnlessOutdated: (entry) =>
       withCacheTimeout(async () => {
         await client.eval(PUT_SCRIPT, 1, registryKey, toCacheField(entry), entry.version, encodeEntry(entry));
       }),
-    exchange: (oldEntry, entry) =>
+    compareAndSwap: (oldEntry, entry) =>
       withCacheTimeout(async () => {
         const value = entry === undefined ? '' : encodeEntry(entry);
         await client.eval(
@@ -142,7 +142,7 @@ export function createRegistryCache({
           value,
         );
       }),
-    markRead: (store) =>
+    markStoreCached: (store) =>
       withCacheTimeout(async () => {
         await client.hset(cachedStoresKey, store, new Date().toISOString());
       }),

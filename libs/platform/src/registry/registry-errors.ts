@@ -47,7 +47,7 @@ export function unknownClusterError(name: string): PlatformError {
   });
 }
 
-export function otherStoreError(name: string, store: string): PlatformError {
+export function clusterInOtherStoreError(name: string, store: string): PlatformError {
   return new PlatformError(
     'cluster.other-store',
     `The cluster ${JSON.stringify(name)} is backed up to the store ${store}, and its store cannot be changed.`,
@@ -67,7 +67,7 @@ export function unreachableStoreProblem(store: string, error: unknown): Registry
   };
 }
 
-export function shadowedProblem(cluster: string, store: string): RegistryProblem {
+export function shadowedDefinitionProblem(cluster: string, store: string): RegistryProblem {
   return {
     kind: 'shadowed',
     store,

@@ -95,16 +95,16 @@ export interface ClusterRegistry {
    * The labels that a removed cluster last had. They are known only if this process removed the cluster or has read its
    * store since.
    */
-  formerLabels(name: string): Labels | undefined;
+  getRemovedClusterLabels(name: string): Labels | undefined;
   /**
    * Rebuilds the Redis cache from all stores. An unreadable store keeps its cached entries and is reported as
    * a problem.
    */
-  rebuild(): Promise<RegistryProblem[]>;
+  rebuildCache(): Promise<RegistryProblem[]>;
   /** Whether this process has learned all definitions of a store, from the store or from Redis. */
-  isRead(store: string): boolean;
+  hasLoadedDefinitions(store: string): boolean;
   /** The problems with stored definitions, as of the last rebuild. */
-  problems(): readonly RegistryProblem[];
+  listProblems(): readonly RegistryProblem[];
 }
 
 export interface ClusterRegistryOptions {

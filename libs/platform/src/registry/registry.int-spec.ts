@@ -77,17 +77,17 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       await one.save(sampleDefinition('prod', { labels: { team: 'a' } }));
       await one.save(sampleDefinition('prod', { labels: { team: 'b' } }));
       await one.remove('prod');
-      expect(one.formerLabels('prod')).toEqual({ team: 'b' });
-      await two.rebuild();
+      expect(one.getRemovedClusterLabels('prod')).toEqual({ team: 'b' });
+      await two.rebuildCache();
       await two.list();
-      expect(two.formerLabels('prod')).toEqual({ team: 'b' });
+      expect(two.getRemovedClusterLabels('prod')).toEqual({ team: 'b' });
       // Only the store has them.
       await place.redis.client.flushall();
       const three = place.newRegistry();
       await three.get('prod');
-      expect(three.formerLabels('prod')).toEqual({ team: 'b' });
+      expect(three.getRemovedClusterLabels('prod')).toEqual({ team: 'b' });
       await three.save(sampleDefinition('prod', { labels: { team: 'c' } }));
-      expect(three.formerLabels('prod')).toBeUndefined();
+      expect(three.getRemovedClusterLabels('prod')).toBeUndefined();
     });
 
     it('ignores labels from Redis, which could expose the backups of one team to another', async () => {
@@ -97,7 +97,7 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       const lie = JSON.stringify({ version: 99, labels: { team: 'b' } });
       await place.redis.client.hset(keys.registry(place.redis.prefix), 'main/prod', lie);
       await two.list();
-      expect(two.formerLabels('prod')).toBeUndefined();
+      expect(two.getRemovedClusterLabels('prod')).toBeUndefined();
     });
 
     it('removes a cluster for all processes, and allows registering it again', async () => {
@@ -109,7 +109,7 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       expect(await one.list()).toEqual([]);
       expect(await captureErrorCode(one.remove('prod'))).toBe('cluster.unknown');
       expect(await captureErrorCode(one.save(sampleDefinition('prod'), 1))).toBe('cluster.unknown');
-      await one.rebuild();
+      await one.rebuildCache();
       expect(await two.list()).toEqual([]);
       expect((await one.save(sampleDefinition('prod'), 'new')).version).toBe(3);
     });
@@ -160,12 +160,12 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       const registry = place.newRegistry();
       await registry.save(withPassword('blue/password'));
       const copy = createRegistryCache(place.redis);
-      const [entry] = (await copy.all([])).entries;
+      const [entry] = (await copy.listEntries([])).entries;
       const rawEnvelope = { ...(entry!.sealed as object), secretsFolder: 'red' };
-      await copy.put({ ...entry!, sealed: rawEnvelope });
+      await copy.putUnlessOutdated({ ...entry!, sealed: rawEnvelope });
       const reader = place.newRegistry();
       expect(await reader.get('prod')).toBeUndefined();
-      expect(reader.problems()).toEqual([
+      expect(reader.listProblems()).toEqual([
         expect.objectContaining({ kind: 'unreadable', message: expect.stringContaining('red/') as string }),
       ]);
     });
@@ -191,7 +191,7 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
     it('takes precedence over one of the same name in a store, which is reported', async () => {
       await place.newRegistry().save(sampleDefinition('prod'));
       const registry = place.newRegistry({ clusters });
-      const problems = await registry.rebuild();
+      const problems = await registry.rebuildCache();
       expect(problems.map(({ kind, store, cluster }) => [kind, store, cluster])).toEqual([
         ['shadowed', 'main', 'prod'],
       ]);
@@ -229,7 +229,7 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
 
       await place.redis.client.flushall();
       const another = place.newRegistry({ stores });
-      expect(await another.rebuild()).toEqual([]);
+      expect(await another.rebuildCache()).toEqual([]);
       expect(await another.list()).toMatchObject([
         { name: 'prod', store: 'main', labels: { changed: 'later' } },
       ]);
@@ -261,7 +261,7 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       const another = place.newRegistry({ stores });
       expect(await another.get('prod')).toBeUndefined();
       await rename(place.main.pathInFolder('away'), place.main.pathInFolder('store'));
-      await another.rebuild();
+      await another.rebuildCache();
       expect(await another.get('prod')).toMatchObject({ store: 'main' });
     });
   });
@@ -272,7 +272,7 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       .newRegistry({ stores: [place.other.config('other')] })
       .save(sampleDefinition('prod', { store: 'other' }));
     const registry = place.newRegistry();
-    expect((await registry.rebuild()).map(({ kind, store }) => [kind, store])).toEqual([
+    expect((await registry.rebuildCache()).map(({ kind, store }) => [kind, store])).toEqual([
       ['duplicate', 'other'],
     ]);
     expect(await listClusterVersions(registry)).toEqual(['main/prod@1']);
@@ -330,10 +330,10 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       const registry = place.newRegistry();
       await registry.save(sampleDefinition('a'));
       const copy = createRegistryCache(place.redis);
-      const [old] = (await copy.all([])).entries;
+      const [old] = (await copy.listEntries([])).entries;
       await registry.save(sampleDefinition('a', { proof: 'none' }));
-      await copy.put(old!);
-      await copy.exchange(old!, undefined);
+      await copy.putUnlessOutdated(old!);
+      await copy.compareAndSwap(old!, undefined);
       expect((await registry.get('a'))?.version).toBe(2);
     });
   });
@@ -344,13 +344,13 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       await place.newRegistry().save(sampleDefinition('b', { store: 'other' }));
       await rename(place.main.pathInFolder('store'), place.main.pathInFolder('away'));
       const registry = place.newRegistry();
-      const problems = await registry.rebuild();
+      const problems = await registry.rebuildCache();
       expect(problems.map(({ kind, store }) => [kind, store])).toEqual([['unreachable', 'main']]);
       expect(await listClusterVersions(registry)).toEqual(['main/a@1', 'other/b@1']);
       expect(await registry.get('a')).toMatchObject({ name: 'a' });
       expect(await captureErrorCode(registry.save(sampleDefinition('a')))).toBe('storage.missing');
       await rename(place.main.pathInFolder('away'), place.main.pathInFolder('store'));
-      expect(await registry.rebuild()).toEqual([]);
+      expect(await registry.rebuildCache()).toEqual([]);
       expect((await registry.save(sampleDefinition('a'), 1)).version).toBe(2);
     });
 
@@ -364,9 +364,9 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       await rm(place.main.pathInFolder('store'), { recursive: true });
       await rename(place.main.pathInFolder('before'), place.main.pathInFolder('store'));
       const later = place.newRegistry();
-      await later.rebuild();
+      await later.rebuildCache();
       // The first rebuild detects the replaced folder, and the second one reopens it.
-      for (let times = 0; times < 2; times++) await one.rebuild();
+      for (let times = 0; times < 2; times++) await one.rebuildCache();
       for (const registry of [later, one, two]) await waitUntilListed(registry, ['main/a@1']);
     });
 

@@ -42,11 +42,11 @@ const TIMEOUT_MS = 1000;
 /** The stores whose definitions are not completely in Redis. */
 interface Missing {
   /** Stores whose definitions have never been cached in this Redis. */
-  readonly unread: readonly string[];
+  readonly uncachedStores: readonly string[];
   /**
    * Redis lacks versions that this process knows, because it lost recent writes or the store was restored.
    */
-  readonly behind: readonly string[];
+  readonly outdatedStores: readonly string[];
 }
 
 class Registry implements ClusterRegistry {
@@ -60,9 +60,9 @@ class Registry implements ClusterRegistry {
   readonly #knownDefinitions: KnownDefinitions;
   readonly #openedDefinitions: OpenedDefinitions;
   /** Entries that could not be written to Redis yet. */
-  readonly #unsent = new Set<RegistryEntry>();
+  readonly #entriesPendingForRedis = new Set<RegistryEntry>();
   readonly #pendingSyncs = new Map<string, Promise<void>>();
-  readonly #readStores = new Set<string>();
+  readonly #loadedStores = new Set<string>();
   readonly #failedAt = new Map<string, number>();
   readonly #readProblems = new Map<string, readonly RegistryProblem[]>();
 
@@ -93,16 +93,16 @@ class Registry implements ClusterRegistry {
   async get(name: string): Promise<RegisteredCluster | undefined> {
     const configuredCluster = this.#findClusterInConfigFile(name);
     if (configuredCluster !== undefined) return configuredCluster;
-    const { unread: unreadStores, behind } = await this.#refreshFromRedis(
+    const { uncachedStores: unreadStores, outdatedStores } = await this.#refreshFromRedis(
       () => this.#cache.find(name, this.#stores.names),
       (store) => [this.#knownDefinitions.get(store, name)].filter((entry) => entry !== undefined),
     );
     if (this.#knownDefinitions.findByName(name).length === 0)
-      await this.#syncStoresForLookup([...unreadStores, ...behind]);
-    else void this.#syncStores(this.#excludeRecentlyFailedStores(behind));
+      await this.#syncStoresForLookup([...unreadStores, ...outdatedStores]);
+    else void this.#syncStores(this.#excludeRecentlyFailedStores(outdatedStores));
     const entriesWithName = this.#knownDefinitions.findByName(name);
     for (const entry of entriesWithName) {
-      const cluster = await this.#openedDefinitions.open(entry);
+      const cluster = await this.#openedDefinitions.verifyAndParse(entry);
       if (cluster !== undefined) return cluster;
     }
     // If signatures are required, read the definition from its store, because it may have been signed there since it was cached.
@@ -141,10 +141,10 @@ class Registry implements ClusterRegistry {
         store,
         clusterByName(openedStore.store, openedStore.ring, name),
       );
-      if (entry?.sealed === undefined || this.#knownDefinitions.isCopy(entry)) continue;
+      if (entry?.sealed === undefined || this.#knownDefinitions.isReplicatedDefinition(entry)) continue;
       // Do not overwrite a concurrent change.
       if (this.#knownDefinitions.get(store, name) === knownDefinition) this.#knownDefinitions.set(entry);
-      const cluster = await this.#openedDefinitions.open(entry);
+      const cluster = await this.#openedDefinitions.verifyAndParse(entry);
       if (cluster === undefined) continue;
       if (entry.version > knownDefinition.version) await this.#rememberAndCacheInRedis(entry);
       return cluster;
@@ -153,22 +153,24 @@ class Registry implements ClusterRegistry {
   }
 
   async list(): Promise<RegisteredCluster[]> {
-    const { unread: unreadStores, behind } = await this.#refreshFromRedis(
+    const { uncachedStores: unreadStores, outdatedStores } = await this.#refreshFromRedis(
       async () => {
-        const cachedRegistry = await this.#cache.all(this.#stores.names);
+        const cachedRegistry = await this.#cache.listEntries(this.#stores.names);
         for (const store of this.#stores.names)
-          if (!cachedRegistry.unread.includes(store)) this.#readStores.add(store);
+          if (!cachedRegistry.unread.includes(store)) this.#loadedStores.add(store);
         return cachedRegistry;
       },
       (store) => this.#knownDefinitions.listForStore(store),
     );
-    await waitBriefly(this.#syncStores(this.#excludeRecentlyFailedStores([...unreadStores, ...behind])));
+    await waitBriefly(
+      this.#syncStores(this.#excludeRecentlyFailedStores([...unreadStores, ...outdatedStores])),
+    );
     const clustersByName = new Map<string, RegisteredCluster>();
     for (const name of Object.keys(this.#config.clusters))
       clustersByName.set(name, this.#findClusterInConfigFile(name)!);
-    for (const entry of this.#knownDefinitions.all()) {
+    for (const entry of this.#knownDefinitions.listLiveDefinitions()) {
       if (clustersByName.has(entry.name)) continue;
-      const cluster = await this.#openedDefinitions.openForDisplay(entry);
+      const cluster = await this.#openedDefinitions.parseForDisplay(entry);
       if (cluster !== undefined) clustersByName.set(entry.name, cluster);
     }
     return [...clustersByName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -185,7 +187,7 @@ class Registry implements ClusterRegistry {
     if (existingCluster !== undefined && existingCluster.store !== store) {
       throw expected === 'new'
         ? refusals.clusterExistsError(name)
-        : refusals.otherStoreError(name, existingCluster.store);
+        : refusals.clusterInOtherStoreError(name, existingCluster.store);
     }
     if (existingCluster === undefined) await this.#rejectLookAlikeName(name);
     const openedStore = await this.#stores.open(store, 'backup');
@@ -193,7 +195,10 @@ class Registry implements ClusterRegistry {
     const entry = await writeDefinitionChange(
       openedStore,
       name,
-      { author, prepare: (replaced) => splitDefinitionAndEncryptSecrets(input, author, replaced, cipher) },
+      {
+        author,
+        prepareDefinition: (replaced) => splitDefinitionAndEncryptSecrets(input, author, replaced, cipher),
+      },
       expected,
       this.#keys,
       this.#now(),
@@ -226,35 +231,37 @@ class Registry implements ClusterRegistry {
     );
   }
 
-  formerLabels(name: string): Labels | undefined {
+  getRemovedClusterLabels(name: string): Labels | undefined {
     return this.#findClusterInConfigFile(name) === undefined
-      ? this.#knownDefinitions.formerLabels(name)
+      ? this.#knownDefinitions.getLabelsOfRemovedCluster(name)
       : undefined;
   }
 
-  async rebuild(): Promise<RegistryProblem[]> {
+  async rebuildCache(): Promise<RegistryProblem[]> {
     await this.#syncStores(this.#stores.names);
-    for (const entry of this.#knownDefinitions.all()) await this.#openedDefinitions.openForDisplay(entry);
-    return this.problems();
+    for (const entry of this.#knownDefinitions.listLiveDefinitions())
+      await this.#openedDefinitions.parseForDisplay(entry);
+    return this.listProblems();
   }
 
-  isRead(store: string): boolean {
-    return this.#readStores.has(store);
+  hasLoadedDefinitions(store: string): boolean {
+    return this.#loadedStores.has(store);
   }
 
-  problems(): RegistryProblem[] {
-    const entries = this.#knownDefinitions.all();
+  listProblems(): RegistryProblem[] {
+    const entries = this.#knownDefinitions.listLiveDefinitions();
     const storeByName = new Map<string, string>();
-    const duplicates = entries.flatMap(({ name, store }): RegistryProblem[] => {
+    const duplicateNameProblems = entries.flatMap(({ name, store }): RegistryProblem[] => {
       const firstStore = storeByName.get(name);
       if (firstStore === undefined) storeByName.set(name, store);
-      if (Object.hasOwn(this.#config.clusters, name)) return [refusals.shadowedProblem(name, store)];
+      if (Object.hasOwn(this.#config.clusters, name))
+        return [refusals.shadowedDefinitionProblem(name, store)];
       return firstStore === undefined ? [] : [refusals.duplicateProblem(name, store, firstStore)];
     });
     return [
       ...[...this.#readProblems.values()].flat(),
-      ...this.#openedDefinitions.problems(entries),
-      ...duplicates,
+      ...this.#openedDefinitions.listProblems(entries),
+      ...duplicateNameProblems,
     ];
   }
 
@@ -285,24 +292,27 @@ class Registry implements ClusterRegistry {
           labels: entry.version === knownEntry?.version ? knownEntry.labels : undefined,
         });
       }
-      const versions = new Map(entries.map((entry) => [toCacheField(entry), entry.version]));
+      const cachedVersions = new Map(entries.map((entry) => [toCacheField(entry), entry.version]));
       const isNewerThanInRedis = (entry: RegistryEntry): boolean =>
-        entry.version > (versions.get(toCacheField(entry)) ?? 0);
+        entry.version > (cachedVersions.get(toCacheField(entry)) ?? 0);
       const outdatedStores = this.#stores.names.filter(
         (store) => !unread.includes(store) && listCoveredEntries(store).some(isNewerThanInRedis),
       );
-      return { unread, behind: outdatedStores };
+      return { uncachedStores: unread, outdatedStores };
     } catch (error) {
       if (!isJobsError(error) || !error.retryable) throw error;
       // Redis is unavailable. Use the remembered entries, and read the stores that this process has never
       // read.
-      return { unread: this.#stores.names.filter((store) => !this.#readProblems.has(store)), behind: [] };
+      return {
+        uncachedStores: this.#stores.names.filter((store) => !this.#readProblems.has(store)),
+        outdatedStores: [],
+      };
     }
   }
 
   async #rememberAndCacheInRedis(entry: RegistryEntry): Promise<void> {
     this.#knownDefinitions.set(entry);
-    this.#unsent.add(entry);
+    this.#entriesPendingForRedis.add(entry);
     try {
       await this.#flushToRedis();
     } catch (error) {
@@ -315,9 +325,9 @@ class Registry implements ClusterRegistry {
   }
 
   async #flushToRedis(): Promise<void> {
-    for (const entry of this.#unsent) {
-      await this.#cache.put(entry);
-      this.#unsent.delete(entry);
+    for (const entry of this.#entriesPendingForRedis) {
+      await this.#cache.putUnlessOutdated(entry);
+      this.#entriesPendingForRedis.delete(entry);
     }
   }
 
@@ -355,7 +365,7 @@ class Registry implements ClusterRegistry {
         this.#warn,
       );
       this.#readProblems.set(store, problems);
-      this.#readStores.add(store);
+      this.#loadedStores.add(store);
       this.#failedAt.delete(store);
     } catch (error) {
       this.#failedAt.set(store, performance.now());

@@ -60,7 +60,7 @@ export class SecretsCipher {
       throw invalidAttachmentsError(`has more than ${MAX_ATTACHMENT_BYTES / 1024} KiB in total.`);
     const attachments = files.map(({ name, content }) => {
       const bytes = Buffer.from(content, 'base64');
-      const ciphertext = encryptOwnerOnlyAttachment(this.#ring, this.#ring.clusterIdOf(cluster), bytes);
+      const ciphertext = encryptOwnerOnlyAttachment(this.#ring, this.#ring.getClusterId(cluster), bytes);
       return { name, size: bytes.length, encrypted: ciphertext };
     });
     if (sumNumbers(attachments.map(({ encrypted }) => encrypted.length)) > MAX_ENCRYPTED_BYTES)
@@ -140,12 +140,12 @@ export class SecretsCipher {
     epoch: number,
     extraSecret: string | undefined,
   ): Parameters<typeof encryptEtcdCredentials>[0] {
-    const boundTo = hash('sha256', serializeCredentialDestination(definition), 'hex');
+    const destinationHash = hash('sha256', serializeCredentialDestination(definition), 'hex');
     return {
       ring: this.#ring,
-      cluster: this.#ring.clusterIdOf(definition.name),
+      cluster: this.#ring.getClusterId(definition.name),
       epoch,
-      boundTo,
+      boundTo: destinationHash,
       extraSecret,
     };
   }

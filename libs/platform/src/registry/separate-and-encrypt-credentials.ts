@@ -24,18 +24,18 @@ export interface PreparedDefinition {
 /**
  * Separates a request into the definition to sign and its encrypted credentials and attachments.
  *
- * @param replaced the verified envelope that the store holds now, if any
+ * @param previousEnvelope the verified envelope that the store holds now, if any
  * @throws PlatformError `cluster.invalid`, `cluster.credentials-required`, `credentials.unreadable`
  */
 export async function splitDefinitionAndEncryptSecrets(
   request: ClusterRequest,
   author: Author,
-  replaced: unknown,
+  previousEnvelope: unknown,
   cipher: SecretsCipher,
 ): Promise<PreparedDefinition> {
   const { credentials: givenCredentials, attachments: files, ...plainFields } = request;
-  const previousDefinition = tryParsePreviousDefinition(replaced);
-  const oldPayload = readSecretsPayload(replaced);
+  const previousDefinition = tryParsePreviousDefinition(previousEnvelope);
+  const oldPayload = readSecretsPayload(previousEnvelope);
   const { definition, credentials } = await mergeCredentials(
     parseDefinitionFromRequest(request, author),
     givenCredentials,
@@ -49,13 +49,13 @@ export async function splitDefinitionAndEncryptSecrets(
       ? cipher.extractAttachments(previousDefinition, oldPayload)
       : cipher.encryptAttachments(definition, files ?? []);
   const { storedSecrets, payload } = cipher.buildEncryptedPayload(definition, credentials, attachments);
-  const input = { ...plainFields, tls: plainFields.tls ?? (definition.tls && {}), storedSecrets };
+  const definitionToSign = { ...plainFields, tls: plainFields.tls ?? (definition.tls && {}), storedSecrets };
   // Validate again, because some rules also involve the attachments that were kept from the previous definition.
-  parseDefinition(input, author);
+  parseDefinition(definitionToSign, author);
   return {
-    input,
+    input: definitionToSign,
     payload,
-    fallback: buildDefinitionForOlderReleases(input, author.secretsFolder, previousDefinition),
+    fallback: buildDefinitionForOlderReleases(definitionToSign, author.secretsFolder, previousDefinition),
   };
 }
 

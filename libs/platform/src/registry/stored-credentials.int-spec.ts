@@ -83,7 +83,7 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
     const other = place.newRegistry();
     expect((await read(other)).credentials).toEqual(credentials);
     await other.save(request({ objectiveSeconds: 600 }));
-    const [entry] = (await createRegistryCache(place.redis).all([])).entries;
+    const [entry] = (await createRegistryCache(place.redis).listEntries([])).entries;
     expect(entry!.raw).toContain('storedSecrets');
     expect(entry!.raw).not.toMatch(/payload|hunter2|BEGIN/);
   });

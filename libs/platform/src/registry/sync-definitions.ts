@@ -13,7 +13,7 @@ import { type OpenedStore } from '../stores/store-pool.ts';
 import { type RegistryProblem } from './registry-types.ts';
 import { type CachedEntry, encodeEntry, type RegistryCache, type RegistryEntry } from './registry-cache.ts';
 import { type KnownDefinitions } from './verified-definitions.ts';
-import { readLabels, withoutPayload } from './definition-envelope.ts';
+import { readUnverifiedLabels, withoutSecretsPayload } from './definition-envelope.ts';
 
 /** The maximum number of concurrent requests to a store. */
 const MAX_CONCURRENT_REQUESTS = 8;
@@ -56,7 +56,7 @@ export async function syncDefinitionsFromStore(
   if (cachedEntries !== undefined) {
     try {
       await updateRedisCache(cache, cachedEntries, entriesByName);
-      await cache.markRead(store);
+      await cache.markStoreCached(store);
     } catch (error) {
       warnOnRedisErrorOrRethrow(error, store, warn);
     }
@@ -72,11 +72,12 @@ async function updateRedisCache(
   for (const entry of entriesByName.values()) {
     const oldEntry = cachedEntries.get(entry.name);
     if (oldEntry?.raw === encodeEntry(entry)) continue;
-    if (oldEntry !== undefined && oldEntry.version > entry.version) await cache.exchange(oldEntry, entry);
-    else await cache.put(entry);
+    if (oldEntry !== undefined && oldEntry.version > entry.version)
+      await cache.compareAndSwap(oldEntry, entry);
+    else await cache.putUnlessOutdated(entry);
   }
   for (const oldEntry of cachedEntries.values())
-    if (!entriesByName.has(oldEntry.name)) await cache.exchange(oldEntry, undefined);
+    if (!entriesByName.has(oldEntry.name)) await cache.compareAndSwap(oldEntry, undefined);
 }
 
 /** The store's entries in Redis, or undefined if Redis is unavailable. */
@@ -86,7 +87,7 @@ async function readCachedEntries(
   warn: (sentence: string) => void,
 ): Promise<Map<string, CachedEntry> | undefined> {
   try {
-    const { entries } = await cache.all([]);
+    const { entries } = await cache.listEntries([]);
     return new Map(entries.filter((entry) => entry.store === store).map((entry) => [entry.name, entry]));
   } catch (error) {
     warnOnRedisErrorOrRethrow(error, store, warn);
@@ -150,9 +151,9 @@ export async function readClusterEntry(
     if (!isRemoved && definition === undefined) return { problem };
     const previousDefinition = isRemoved ? await readClusterDefinition(cluster, number) : undefined;
     const labels =
-      previousDefinition === undefined ? {} : { labels: readLabels(previousDefinition.definition) };
+      previousDefinition === undefined ? {} : { labels: readUnverifiedLabels(previousDefinition.definition) };
     return {
-      entry: { store, name, version: number, sealed: withoutPayload(definition), ...labels },
+      entry: { store, name, version: number, sealed: withoutSecretsPayload(definition), ...labels },
       problem,
     };
   } catch (error) {

@@ -16,51 +16,53 @@ import { type Labels } from '../auth/authorize.ts';
 
 /** This process's memory of the definitions in stores, used while Redis or a store is unavailable. */
 export class KnownDefinitions {
-  readonly #stores = new Map<string, Map<string, RegistryEntry>>();
+  readonly #entriesByStore = new Map<string, Map<string, RegistryEntry>>();
 
-  readonly #sources: (store: string) => readonly string[];
+  readonly #listReplicationSources: (store: string) => readonly string[];
 
   /** @param sources returns the stores that replicate to a store, whose definitions are copied along */
   constructor(stores: readonly string[], sources: (store: string) => readonly string[]) {
-    for (const store of stores) this.#stores.set(store, new Map());
-    this.#sources = sources;
+    for (const store of stores) this.#entriesByStore.set(store, new Map());
+    this.#listReplicationSources = sources;
   }
 
   get(store: string, name: string): RegistryEntry | undefined {
-    return this.#stores.get(store)?.get(name);
+    return this.#entriesByStore.get(store)?.get(name);
   }
 
   set(entry: RegistryEntry): void {
-    this.#stores.get(entry.store)?.set(entry.name, entry);
+    this.#entriesByStore.get(entry.store)?.set(entry.name, entry);
   }
 
   delete(store: string, name: string): void {
-    this.#stores.get(store)?.delete(name);
+    this.#entriesByStore.get(store)?.delete(name);
   }
 
   listForStore(store: string): readonly RegistryEntry[] {
-    return [...(this.#stores.get(store)?.values() ?? [])];
+    return [...(this.#entriesByStore.get(store)?.values() ?? [])];
   }
 
   /** The live definitions with this name, in store order and without replicated copies. */
   findByName(name: string): RegistryEntry[] {
-    return [...this.#stores.values()].flatMap((entries) => {
+    return [...this.#entriesByStore.values()].flatMap((entries) => {
       const entry = entries.get(name);
-      return entry?.sealed === undefined || this.isCopy(entry) ? [] : [entry];
+      return entry?.sealed === undefined || this.isReplicatedDefinition(entry) ? [] : [entry];
     });
   }
 
   /** The last labels of a cluster that was removed and not registered again. */
-  formerLabels(name: string): Labels | undefined {
+  getLabelsOfRemovedCluster(name: string): Labels | undefined {
     if (this.findByName(name).length > 0) return undefined;
-    const entries = [...this.#stores.values()].flatMap((each) => each.get(name) ?? []);
+    const entries = [...this.#entriesByStore.values()].flatMap((each) => each.get(name) ?? []);
     return entries.find(({ labels }) => labels !== undefined)?.labels;
   }
 
   /** All live definitions, without replicated copies. */
-  all(): RegistryEntry[] {
-    return [...this.#stores.values()].flatMap((entries) =>
-      [...entries.values()].filter((entry) => entry.sealed !== undefined && !this.isCopy(entry)),
+  listLiveDefinitions(): RegistryEntry[] {
+    return [...this.#entriesByStore.values()].flatMap((entries) =>
+      [...entries.values()].filter(
+        (entry) => entry.sealed !== undefined && !this.isReplicatedDefinition(entry),
+      ),
     );
   }
 
@@ -68,15 +70,19 @@ export class KnownDefinitions {
    * Whether an entry arrived by replication. Such a definition names its home store, whose version, or
    * removal, takes precedence.
    */
-  isCopy({ store, name, sealed }: RegistryEntry): boolean {
-    const originalStore = readOriginalStoreName(sealed);
+  isReplicatedDefinition({ store, name, sealed: rawEnvelope }: RegistryEntry): boolean {
+    const originalStore = readOriginalStoreName(rawEnvelope);
     if (originalStore === store) return false;
-    const sources = this.#sources(store);
-    const homeStore = originalStore === undefined ? undefined : this.#stores.get(originalStore);
-    if (homeStore !== undefined) return homeStore.has(name) || sources.includes(originalStore!);
+    const replicationSources = this.#listReplicationSources(store);
+    const homeStoreEntries =
+      originalStore === undefined ? undefined : this.#entriesByStore.get(originalStore);
+    if (homeStoreEntries !== undefined)
+      return homeStoreEntries.has(name) || replicationSources.includes(originalStore!);
     // The home store has been renamed in the configuration.
-    return sources.some(
-      (source) => this.#stores.get(source)?.has(name) === true && !this.#sources(source).includes(store),
+    return replicationSources.some(
+      (source) =>
+        this.#entriesByStore.get(source)?.has(name) === true &&
+        !this.#listReplicationSources(source).includes(store),
     );
   }
 }
@@ -104,22 +110,22 @@ export class OpenedDefinitions {
    * @returns undefined if the definition is unreadable or unsigned, which is recorded as a problem
    * @throws if the store key that verifies it is unavailable
    */
-  async open(entry: RegistryEntry): Promise<RegisteredCluster | undefined> {
-    const field = toCacheField(entry);
+  async verifyAndParse(entry: RegistryEntry): Promise<RegisteredCluster | undefined> {
+    const cacheKey = toCacheField(entry);
     const encodedEntry = encodeEntry(entry);
-    const previousDefinition = this.#openedDefinitions.get(field);
+    const previousDefinition = this.#openedDefinitions.get(cacheKey);
     const result =
       previousDefinition?.text === encodedEntry
         ? previousDefinition.result
         : await this.#verifyAndParseEntry(entry);
-    this.#openedDefinitions.set(field, { text: encodedEntry, result });
+    this.#openedDefinitions.set(cacheKey, { text: encodedEntry, result });
     return 'kind' in result ? undefined : result;
   }
 
   /** Like `open`, but skips verification if the store key is unavailable. Use it only for display. */
-  async openForDisplay(entry: RegistryEntry): Promise<RegisteredCluster | undefined> {
+  async parseForDisplay(entry: RegistryEntry): Promise<RegisteredCluster | undefined> {
     try {
-      return await this.open(entry);
+      return await this.verifyAndParse(entry);
     } catch (error) {
       if (!isKlosetError(error)) throw error;
       const result = parseRegistryEntry(entry, readUnverifiedDefinition(entry.sealed), undefined);
@@ -128,7 +134,7 @@ export class OpenedDefinitions {
   }
 
   /** The recorded problems of the entries that have not changed since they were opened. */
-  problems(entries: readonly RegistryEntry[]): RegistryProblem[] {
+  listProblems(entries: readonly RegistryEntry[]): RegistryProblem[] {
     return entries.flatMap((entry) => {
       const openedDefinition = this.#openedDefinitions.get(toCacheField(entry));
       return openedDefinition !== undefined &&
@@ -140,9 +146,9 @@ export class OpenedDefinitions {
   }
 
   async #verifyAndParseEntry(entry: RegistryEntry): Promise<RegisteredCluster | RegistryProblem> {
-    const ring = await this.#stores.keyOf(entry.store);
-    const { name, version, sealed } = entry;
-    const signedVersion = readSignedVersion(ring, name, sealed, this.#keys.known);
+    const ring = await this.#stores.loadKeyRingForReading(entry.store);
+    const { name, version, sealed: rawEnvelope } = entry;
+    const signedVersion = readSignedVersion(ring, name, rawEnvelope, this.#keys.known);
     if (!this.#keys.isRequired) return verifyEntryWithStoreKey(ring, entry, signedVersion !== undefined);
     if (signedVersion === undefined)
       return buildIgnoredDefinitionProblem(
@@ -154,12 +160,12 @@ export class OpenedDefinitions {
         entry,
         `its older version ${signedVersion} was replayed over a newer one. Register the cluster again.`,
       );
-    return parseRegistryEntry(entry, readUnverifiedDefinition(sealed), true);
+    return parseRegistryEntry(entry, readUnverifiedDefinition(rawEnvelope), true);
   }
 
-  async #isRewrittenByBackup(entry: RegistryEntry, signedFor: number): Promise<boolean> {
+  async #isRewrittenByBackup(entry: RegistryEntry, signedVersion: number): Promise<boolean> {
     const { store, ring } = await this.#stores.open(entry.store, 'read');
-    return isRewrittenByBackup(clusterByName(store, ring, entry.name), entry, signedFor, this.#keys);
+    return isRewrittenByBackup(clusterByName(store, ring, entry.name), entry, signedVersion, this.#keys);
   }
 }
 
@@ -184,8 +190,8 @@ function parseRegistryEntry(
   definitionInput: unknown,
   isSigned: boolean | undefined,
 ): RegisteredCluster | RegistryProblem {
-  const { store, name, version, sealed } = entry;
-  const secretsFolder = readSecretsFolder(sealed);
+  const { store, name, version, sealed: rawEnvelope } = entry;
+  const secretsFolder = readSecretsFolder(rawEnvelope);
   try {
     const definition = parseDefinition(definitionInput, { secretsFolder });
     if (definition.name !== name)

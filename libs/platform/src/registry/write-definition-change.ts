@@ -12,7 +12,7 @@ import { type DefinitionKeys } from './definition-signing-keys.ts';
 import {
   type DefinitionEnvelope,
   isRewrittenByBackup,
-  readLabels,
+  readUnverifiedLabels,
   verifyAndReadDefinition,
   buildSignedEnvelope,
   readSignedVersion,
@@ -27,7 +27,7 @@ const MAX_ATTEMPTS = 5;
 export interface Written {
   readonly author: Author;
   /** @param replaced the verified envelope that the store holds now, if any */
-  readonly prepare: (replaced: unknown) => Promise<PreparedDefinition>;
+  readonly prepareDefinition: (replaced: unknown) => Promise<PreparedDefinition>;
 }
 
 /**
@@ -49,19 +49,20 @@ export async function writeDefinitionChange(
   for (let attempt = 1; ; attempt += 1) {
     const storedDefinition = await readClusterDefinition(cluster);
     // A definition without a valid signature for its number counts as absent.
-    const version =
+    const currentVersion =
       storedDefinition === undefined || !(await isAuthenticDefinition(cluster, storedDefinition, keys))
         ? 0
         : storedDefinition.number;
-    if (expected === 'new' && version > 0) throw refusals.clusterExistsError(name);
-    if (version === 0 && typeof expected === 'number') throw refusals.unknownClusterError(name);
+    if (expected === 'new' && currentVersion > 0) throw refusals.clusterExistsError(name);
+    if (currentVersion === 0 && typeof expected === 'number') throw refusals.unknownClusterError(name);
     if (change === 'removed' && storedDefinition?.definition === undefined)
       throw refusals.unknownClusterError(name);
-    if (typeof expected === 'number' && expected !== version) throw refusals.versionConflictError(name);
+    if (typeof expected === 'number' && expected !== currentVersion)
+      throw refusals.versionConflictError(name);
     const preparedChange =
       change === 'removed'
         ? undefined
-        : await change.prepare(version > 0 ? storedDefinition?.definition : undefined);
+        : await change.prepareDefinition(currentVersion > 0 ? storedDefinition?.definition : undefined);
     let envelope: DefinitionEnvelope | undefined;
     const signForVersion = (number: number): unknown => {
       if (change === 'removed' || preparedChange === undefined) return undefined;
@@ -86,7 +87,8 @@ export async function writeDefinitionChange(
         now,
         storedDefinition?.number ?? 0,
       );
-      const labels = change === 'removed' ? { labels: readLabels(storedDefinition?.definition) } : {};
+      const labels =
+        change === 'removed' ? { labels: readUnverifiedLabels(storedDefinition?.definition) } : {};
       return { store: config.name, name, version: writtenVersion, sealed: envelope, ...labels };
     } catch (error) {
       if (!(error instanceof KlosetStoreError) || error.code !== 'store.conflict') throw error;

@@ -12,7 +12,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type ClusterDefinition } from '../config/cluster-definition.ts';
 import { type Configuration } from '../config/configuration.ts';
-import { computeShortestInterval } from '../config/definition-schema.ts';
+import { computeShortestIntervalMs } from '../config/definition-schema.ts';
 import { type StorePool } from '../stores/store-pool.ts';
 import { hasLabels } from '../auth/authorize.ts';
 
@@ -50,7 +50,7 @@ export async function planRetention(
   const rules = selectRetentionRules(context.config, store, definition);
   if (rules === undefined) return undefined;
   const schedule = definition?.store === store ? definition.schedule : undefined;
-  const intervalMs = schedule === undefined ? undefined : computeShortestInterval(schedule);
+  const intervalMs = schedule === undefined ? undefined : computeShortestIntervalMs(schedule);
   const plan = await planForget(cluster, { rules, every: intervalMs, signal });
   const pendingIds = await findSnapshotsAwaitingReplication(
     context,
@@ -74,7 +74,7 @@ async function findSnapshotsAwaitingReplication(
   {
     store,
     definition,
-    every,
+    every: intervalMs,
   }: {
     readonly store: string;
     readonly definition: ClusterDefinition | undefined;
@@ -94,7 +94,7 @@ async function findSnapshotsAwaitingReplication(
     })) {
       const { id } = parseObjectName(name);
       // The target is opened without a key, so the snapshot's proof cannot be read and it counts as unverified.
-      targetSnapshots.set(id, { id, time: parseIdTime(id), arrived: modified, worth: 1 });
+      targetSnapshots.set(id, { id, time: parseIdTime(id), arrived: modified, retentionRank: 1 });
     }
     const missingIds = expiringIds.filter((id) => !targetSnapshots.has(id));
     if (missingIds.length === 0) continue;
@@ -103,7 +103,7 @@ async function findSnapshotsAwaitingReplication(
     const keptInTarget =
       rules === undefined
         ? undefined
-        : chooseSnapshotsToKeep([...targetSnapshots.values()], rules, { every });
+        : chooseSnapshotsToKeep([...targetSnapshots.values()], rules, { every: intervalMs });
     for (const id of missingIds) if (keptInTarget?.has(id) !== false) pendingIds.add(id);
   }
   return pendingIds;
@@ -112,7 +112,7 @@ async function findSnapshotsAwaitingReplication(
 /** Treats the snapshot as if it had arrived in the target on time. */
 function toRetentionCandidate({ id, time, proof }: SnapshotSummary): Candidate {
   const takenAt = new Date(time);
-  return { id, time: takenAt, arrived: takenAt, worth: proof === 'proven' ? 2 : 1 };
+  return { id, time: takenAt, arrived: takenAt, retentionRank: proof === 'proven' ? 2 : 1 };
 }
 
 /**

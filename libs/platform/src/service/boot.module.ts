@@ -8,7 +8,7 @@ export const BOOT = Symbol('BOOT');
 class BootModule {}
 
 /** A global module that makes the process's `Boot` injectable everywhere. */
-export function bootModule(boot: Boot): DynamicModule {
+export function createBootModule(boot: Boot): DynamicModule {
   return {
     module: BootModule,
     global: true,

@@ -52,7 +52,7 @@ export interface Stop {
    */
   readonly now: AbortSignal;
   /** Requests a graceful shutdown, as SIGTERM does. */
-  ask(): void;
+  requestShutdown(): void;
 }
 
 /** @param drainMs the drain timeout: the delay from aborting the `asked` signal to aborting the `now` signal */
@@ -62,7 +62,7 @@ export function createShutdownController(drainMs: number): Stop {
   return {
     asked: stopRequest.signal,
     now: drainTimeoutController.signal,
-    ask() {
+    requestShutdown() {
       if (stopRequest.signal.aborted) return;
       stopRequest.abort();
       setTimeout(() => drainTimeoutController.abort(), drainMs).unref();

@@ -60,10 +60,10 @@ export async function checkDependencies(
     onWarning: (store, sentence) => options.onWarning(`${store}: ${sentence}`),
   });
   const { api, definitions, webhooks, clusters } = config;
-  const hasKeys = (definitions.signingKeyFile ?? definitions.publicKeyFile) !== undefined;
+  const hasDefinitionKeys = (definitions.signingKeyFile ?? definitions.publicKeyFile) !== undefined;
   const checks: (readonly [DependencyResult['kind'], string | undefined, () => Promise<unknown>])[] = [
     ['redis', undefined, () => checkRedis(config)],
-    ...(hasKeys
+    ...(hasDefinitionKeys
       ? [['definitions', undefined, asAsync(() => readDefinitionKeys('api', config))] as const]
       : []),
     ...(api.openid === undefined
@@ -80,10 +80,10 @@ export async function checkDependencies(
     ),
   ];
   try {
-    return await mapConcurrently(checks, MAX_CONCURRENT_CHECKS, async ([kind, name, attempt]) => {
+    return await mapConcurrently(checks, MAX_CONCURRENT_CHECKS, async ([kind, name, runCheck]) => {
       options.signal?.throwIfAborted();
       try {
-        await withTimeout(attempt(), TIMEOUT_MS, noAnswerError);
+        await withTimeout(runCheck(), TIMEOUT_MS, noAnswerError);
         return { kind, name, error: undefined };
       } catch (error) {
         return { kind, name, error };
@@ -148,8 +148,8 @@ async function checkStoreAndKeys(
 ): Promise<void> {
   await stores.openWithoutKey(name);
   for (const purpose of ['backup', 'keep', 'decrypt'] as const)
-    if (stores.can(name, purpose)) await stores.open(name, purpose);
-  if (!stores.can(name, 'backup')) return;
+    if (stores.hasKeyFor(name, purpose)) await stores.open(name, purpose);
+  if (!stores.hasKeyFor(name, 'backup')) return;
   const { ring } = await stores.open(name, 'backup');
   const onlyCluster = ring.clusterOnly?.name;
   if (onlyCluster === undefined) return;

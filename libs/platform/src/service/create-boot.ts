@@ -33,11 +33,11 @@ interface CreateBootOptions {
  */
 export async function createServiceInfrastructure({
   service,
-  config: initial,
+  config: initialConfig,
   env = {},
   ...options
 }: CreateBootOptions): Promise<Boot> {
-  const liveConfiguration = new LiveConfiguration(initial);
+  const liveConfiguration = new LiveConfiguration(initialConfig);
   const config = liveConfiguration.view;
   const definitionKeys = readDefinitionKeys(service, config);
   const log = options.log ?? createLogger({ service, level: config.log.level });
@@ -47,12 +47,12 @@ export async function createServiceInfrastructure({
   const openRedis = (failFast: boolean): RedisHandle => {
     const { url, urlFile, prefix } = config.redis;
     const readUrl = urlFile === undefined ? undefined : () => readSecretSync(urlFile, 'redis.urlFile');
-    const { source } = config.events;
+    const { source: eventSource } = config.events;
     const connectionOptions = {
       url,
       readUrl,
       prefix,
-      source,
+      source: eventSource,
       name: service,
       ...buildRedisTlsOptions(config.redis),
     };
@@ -75,8 +75,8 @@ export async function createServiceInfrastructure({
     onWarning: (sentence) => log.warn(sentence),
   });
   const health = createHealthRegistry();
-  const stop = createShutdownController(config.limits.drain);
-  registerReadinessChecks({ service, config, health, redis, stores, stop });
+  const shutdownController = createShutdownController(config.limits.drain);
+  registerReadinessChecks({ service, config, health, redis, stores, stop: shutdownController });
   return {
     service,
     config,
@@ -92,7 +92,7 @@ export async function createServiceInfrastructure({
     stores,
     registry,
     definitionKeys,
-    stop,
+    stop: shutdownController,
     async close() {
       await Promise.all([redis.close(), fastRedis?.close(), stores.close()]);
       await telemetry.shutdown();

@@ -26,7 +26,7 @@ export function registerReadinessChecks(
   boot: Pick<Boot, 'service' | 'config' | 'health' | 'redis' | 'stores' | 'stop'>,
 ): void {
   const { config, health, redis, stores, stop } = boot;
-  health.readiness(
+  health.registerReadinessCheck(
     'process',
     () =>
       stop.asked.aborted
@@ -34,13 +34,13 @@ export function registerReadinessChecks(
         : Promise.resolve(undefined),
     { critical: true, freshMs: 0 },
   );
-  health.readiness('redis', createRedisCheck(redis, config.redis.allowNoPersistence), {
+  health.registerReadinessCheck('redis', createRedisCheck(redis, config.redis.allowNoPersistence), {
     critical: true,
     freshMs: REDIS_FRESH_MS,
   });
   const secretPathRedactor = createSecretPathRedactor(config);
   for (const name of listUsedStores(boot)) {
-    health.readiness(`store ${name}`, createStoreCheck(stores, name, secretPathRedactor), {
+    health.registerReadinessCheck(`store ${name}`, createStoreCheck(stores, name, secretPathRedactor), {
       critical: config.ops.requiredStores.includes(name),
       timeoutMs: STORE_TIMEOUT_MS,
       freshMs: STORE_FRESH_MS,
@@ -130,16 +130,16 @@ export async function probeRedisWrite({ client, prefix }: RedisHandle): Promise<
  * Checks that a store answers. @param secretPathRedactor hides secret paths, because the health routes need no API key
  */
 export function createStoreCheck(
-  stores: Pick<StorePool, 'health'>,
+  stores: Pick<StorePool, 'checkHealth'>,
   name: string,
-  secretPathRedactor: Pick<FileNames, 'hide'>,
+  secretPathRedactor: Pick<FileNames, 'redact'>,
 ): HealthCheck {
   return async () => {
-    const { healthy, ms, kind, error } = await stores.health(name);
+    const { healthy, ms, kind, error } = await stores.checkHealth(name);
     if (healthy) return { kind, ms: Math.round(ms) };
     throw new KlosetError(
       error?.code ?? 'store.unhealthy',
-      secretPathRedactor.hide(error?.message ?? `${name} does not answer.`),
+      secretPathRedactor.redact(error?.message ?? `${name} does not answer.`),
       error,
     );
   };

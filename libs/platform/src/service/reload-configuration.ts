@@ -24,7 +24,7 @@ export function reloadOnChange(
     try {
       const nextConfiguration = await load();
       if (!config.isFileEmpty) requireNonEmptyConfigurationFile(nextConfiguration);
-      const { changed, needsRestart } = live.replace(nextConfiguration);
+      const { changed, needsRestart } = live.applyReloadableSettings(nextConfiguration);
       if (changed || isRequested || live.rejection !== undefined)
         log.info('The configuration was reloaded.', { changed });
       if (changed) logConfigurationWarnings(nextConfiguration, log);

@@ -2,7 +2,7 @@ import { flushCompileCache } from 'node:module';
 import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { constants } from 'node:os';
-import { describeError, isKlosetError, printable } from '@etcd-kloset/errors';
+import { describeError, isKlosetError, escapeForTerminal } from '@etcd-kloset/errors';
 import { loadConfiguration } from '../config/load-configuration.ts';
 import { type Boot, type ServiceName, waitForAbort } from './boot.ts';
 import { createServiceInfrastructure } from './create-boot.ts';
@@ -80,7 +80,7 @@ export async function serveUntilStopped(boot: Boot, runningService: RunningServi
 }
 
 function formatStartupFailure(error: unknown): string {
-  if (error instanceof UsageError) return printable(`${error.message}\nCall it with --help.`);
+  if (error instanceof UsageError) return escapeForTerminal(`${error.message}\nCall it with --help.`);
   return formatFatalError(error);
 }
 
@@ -122,8 +122,8 @@ export function formatUsage(service: ServiceName): string {
 /** Formats a fatal error for the terminal. Only an unexpected error gets a stack trace. */
 export function formatFatalError(error: unknown): string {
   if (isKlosetError(error) || !(error instanceof Error) || 'syscall' in error)
-    return printable(withoutSecrets(describeError(error)));
-  return printable(withoutSecrets(error.stack ?? error.message));
+    return escapeForTerminal(withoutSecrets(describeError(error)));
+  return escapeForTerminal(withoutSecrets(error.stack ?? error.message));
 }
 
 /**
@@ -158,7 +158,7 @@ export function installSignalAndCrashHandlers(
   const hasTerminal = process.stdout.isTTY;
   process.on('SIGHUP', () => {
     // In a terminal, SIGHUP means that the terminal was closed.
-    if (hasTerminal) stop.ask();
+    if (hasTerminal) stop.requestShutdown();
     else if (reload === undefined) log.warn('This service needs a restart to read a new configuration.');
     else reload();
   });
@@ -167,7 +167,7 @@ export function installSignalAndCrashHandlers(
       // A second signal exits immediately.
       if (stop.asked.aborted) process.exit(128 + constants.signals[signal]);
       log.info('Shutting down.', { signal, drain_ms: config.limits.drain });
-      stop.ask();
+      stop.requestShutdown();
     });
   }
   stop.asked.addEventListener('abort', () => {

@@ -4,7 +4,7 @@ import { type DynamicModule, type OnApplicationBootstrap, type OnApplicationShut
 import { connectRedis } from '@etcd-kloset/jobs/internal';
 import {
   describeWith,
-  freePorts,
+  reserveFreePorts,
   makeCertificates,
   RedisServer,
   requireRedis,
@@ -90,7 +90,7 @@ await describeWith(requireRedis(), 'services within a process', (program) => {
     const certificates = await makeCertificates(path.join(folder, 'tls'));
     const { ca, server } = certificates;
     const { cert: certFile, key: keyFile } = await certificates.client('kloset');
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const closed = await RedisServer.start(program, {
       args: [
         ...['--tls-port', String(port), '--tls-cert-file', server.cert, '--tls-key-file', server.key],
@@ -143,14 +143,14 @@ await describeWith(requireRedis(), 'services within a process', (program) => {
       workers: { snapshot: { stores: ['a'] }, storage: { kinds: ['s3'] } },
     };
     const made = await boot(given, name);
-    const { checks } = await made.health.ready();
+    const { checks } = await made.health.checkReadiness();
     expect(Object.keys(checks).filter((each) => each.startsWith('store'))).toEqual(stores);
     await made.close();
   });
 
   it('count the requests to stores and their errors', async () => {
     const made = await boot({ stores: { main: { url: './away' } } });
-    await made.stores.health('main');
+    await made.stores.checkHealth('main');
     const text = await made.telemetry.metricsText();
     await made.close();
     expect(text).toMatch(/^kloset_store_request_seconds_count\{store="main",operation="[a-z]+"\} [1-9]/m);

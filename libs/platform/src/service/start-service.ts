@@ -36,22 +36,22 @@ export async function startService(
   createApplication: ApplicationFactory = createNestContext,
 ): Promise<RunningService> {
   const { service, health, telemetry, log, config } = boot;
-  let ops: OpsServer | undefined;
+  let opsServer: OpsServer | undefined;
   let app: INestApplicationContext | undefined;
   const shutDown = async (): Promise<void> => {
-    boot.stop.ask();
+    boot.stop.requestShutdown();
     // The ops server closes after the application, so that probes work during the drain.
     await runAllStepsDespiteErrors(
       () => app?.close(),
-      () => ops?.close(),
+      () => opsServer?.close(),
       () => boot.close(),
     );
   };
-  let shutdown: Promise<void> | undefined;
-  const stop = (): Promise<void> => (shutdown ??= shutDown());
+  let shutdownPromise: Promise<void> | undefined;
+  const stop = (): Promise<void> => (shutdownPromise ??= shutDown());
   try {
-    ops = await startOpsServer({ service, health, telemetry, log, listen: config.ops });
-    log.info('Health and metrics are served.', { host: config.ops.host, port: ops.port });
+    opsServer = await startOpsServer({ service, health, telemetry, log, listen: config.ops });
+    log.info('Health and metrics are served.', { host: config.ops.host, port: opsServer.port });
     await requireSameKeysForReplication(boot);
     let interimService: Pick<RunningService, 'stop'> | undefined;
     const timer = setTimeout(
@@ -63,7 +63,7 @@ export async function startService(
       return interimService?.stop();
     });
     if (isRedisReady) app = await createApplication(moduleFactory(boot), boot);
-    return { app, ops, stop };
+    return { app, ops: opsServer, stop };
   } catch (error) {
     await stop().catch((laterError: unknown) =>
       log.warn('Cleanup after the failed start was incomplete.', { error: laterError }),
@@ -113,12 +113,12 @@ const REDIS_RETRY_INTERVAL_MS = 1000;
  */
 async function waitForRedis(boot: Pick<Boot, 'config' | 'log' | 'redis' | 'stop'>): Promise<boolean> {
   const { log, redis, stop } = boot;
-  let reason: unknown;
-  const logWaiting = (): void => log.warn('Waiting for Redis.', { redis: redis.address, error: reason });
-  const recordReason = (error: unknown): void => {
-    reason = toRedisError(error) ?? error;
+  let lastError: unknown;
+  const logWaiting = (): void => log.warn('Waiting for Redis.', { redis: redis.address, error: lastError });
+  const recordLastError = (error: unknown): void => {
+    lastError = toRedisError(error) ?? error;
   };
-  redis.client.on('error', recordReason);
+  redis.client.on('error', recordLastError);
   const firstLogTimer = setTimeout(logWaiting, REDIS_RETRY_INTERVAL_MS);
   const repeatLogTimer = setInterval(logWaiting, WAIT_LOG_INTERVAL_MS);
   try {
@@ -126,13 +126,13 @@ async function waitForRedis(boot: Pick<Boot, 'config' | 'log' | 'redis' | 'stop'
     for (;;) {
       const probeResult = await Promise.race([stopOutcome, probeRedis(boot)]);
       if (probeResult === 'good' || probeResult === 'ended') return probeResult === 'good';
-      reason = probeResult;
+      lastError = probeResult;
       await Promise.race([stopOutcome, sleep(REDIS_RETRY_INTERVAL_MS)]);
     }
   } finally {
     clearTimeout(firstLogTimer);
     clearInterval(repeatLogTimer);
-    redis.client.off('error', recordReason);
+    redis.client.off('error', recordLastError);
   }
 }
 
@@ -180,13 +180,15 @@ export async function requireSameKeysForReplication({
       return undefined;
     }
   };
-  const pairs = Object.values(config.stores).flatMap(({ name, replicateTo }) =>
+  const replicationPairs = Object.values(config.stores).flatMap(({ name, replicateTo }) =>
     replicateTo.map((target) => [name, target] as const),
   );
-  const names = [...new Set(pairs.flat())];
-  const ids = new Map(await Promise.all(names.map(async (name) => [name, await readStoreId(name)] as const)));
-  for (const [name, target] of pairs) {
-    const [sourceId, targetId] = [ids.get(name), ids.get(target)];
+  const names = [...new Set(replicationPairs.flat())];
+  const storeIdsByName = new Map(
+    await Promise.all(names.map(async (name) => [name, await readStoreId(name)] as const)),
+  );
+  for (const [name, target] of replicationPairs) {
+    const [sourceId, targetId] = [storeIdsByName.get(name), storeIdsByName.get(target)];
     if (sourceId !== undefined && targetId !== undefined && sourceId !== targetId)
       throw differentKeysError(name, target);
   }

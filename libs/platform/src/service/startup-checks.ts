@@ -17,10 +17,15 @@ const EMPTY_FILE_MESSAGE =
  * @throws PlatformError `config.invalid`
  */
 export function requireUsableConfigurationFile(
-  { file, isFileEmpty, tolerated }: Pick<Configuration, 'file' | 'isFileEmpty' | 'tolerated'>,
+  {
+    file,
+    isFileEmpty,
+    tolerated: toleratedProblems,
+  }: Pick<Configuration, 'file' | 'isFileEmpty' | 'tolerated'>,
   service?: ServiceName,
 ): void {
-  if (service === undefined && tolerated.length > 0) throw invalidConfigurationError(file, tolerated);
+  if (service === undefined && toleratedProblems.length > 0)
+    throw invalidConfigurationError(file, toleratedProblems);
   if (service !== 'chunk-worker' && service !== 'embedded')
     requireNonEmptyConfigurationFile({ file, isFileEmpty });
 }

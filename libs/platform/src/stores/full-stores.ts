@@ -49,7 +49,7 @@ export class FullStores {
   }
 
   /** If the store is marked as full, tries a write as large as the one that failed. Success emits `store.writable`. */
-  async recheck(store: string, open: () => Promise<Storage>): Promise<void> {
+  async clearIfWritableAgain(store: string, open: () => Promise<Storage>): Promise<void> {
     const storeFullState = await this.get(store);
     if (storeFullState === undefined) return;
     try {

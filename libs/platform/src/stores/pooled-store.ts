@@ -28,15 +28,15 @@ export class PooledStore {
   readonly #giveUpAfterMs: number;
   readonly #keys: StoreKeys;
   /** The storage without retries, for health checks. */
-  readonly #observed: Storage;
-  readonly #retrying: Storage;
+  readonly #storageWithoutRetries: Storage;
+  readonly #storageWithRetries: Storage;
   readonly #cache: DiskCacheOptions | undefined;
-  readonly #warned = new Set<string>();
+  readonly #reportedWarnings = new Set<string>();
   readonly #warn: (sentence: string) => void;
   #opening: Promise<Store> | undefined;
   #probe: Promise<void> | undefined;
   /** The expected store id, from the configuration or the first opening. It must never change. */
-  #id: string | undefined;
+  #expectedStoreId: string | undefined;
 
   constructor(
     config: StoreConfig,
@@ -49,28 +49,28 @@ export class PooledStore {
     }: Omit<StorePoolOptions, 'stores'> & { readonly giveUpAfterMs: number },
   ) {
     const { name } = config;
-    const warn = (sentence: string): void => {
-      if (this.#warned.has(sentence)) return;
-      this.#warned.add(sentence);
+    const warnOnce = (sentence: string): void => {
+      if (this.#reportedWarnings.has(sentence)) return;
+      this.#reportedWarnings.add(sentence);
       onWarning?.(name, sentence);
     };
-    this.#warn = warn;
-    this.#cache = cache === undefined || config.kind === 'local' ? undefined : { ...cache, warn };
+    this.#warn = warnOnce;
+    this.#cache = cache === undefined || config.kind === 'local' ? undefined : { ...cache, warn: warnOnce };
     this.config = config;
-    this.#id = config.id;
+    this.#expectedStoreId = config.id;
     this.#giveUpAfterMs = giveUpAfterMs;
-    this.#keys = new StoreKeys(config, warn);
-    this.#observed = createObservedStorage(
+    this.#keys = new StoreKeys(config, warnOnce);
+    this.#storageWithoutRetries = createObservedStorage(
       createReopeningStorage(
         redactUrl(config.url),
         () => this.#openStorage(),
         (error) => {
-          warn(`The store could not be closed after it was lost: ${describeError(error)}`);
+          warnOnce(`The store could not be closed after it was lost: ${describeError(error)}`);
         },
       ),
       (operation, ms, error, bytes) => onRequest?.({ store: name, operation, ms, error, bytes }),
     );
-    this.#retrying = withRetry(this.#observed, {
+    this.#storageWithRetries = withRetry(this.#storageWithoutRetries, {
       giveUpAfterMs,
       onRetry: (failure) => onRetry?.(name, failure),
     });
@@ -80,8 +80,8 @@ export class PooledStore {
     return this.#keys.hasKeyFor(purpose);
   }
 
-  async keyWithoutStore(): Promise<KeyRing> {
-    return (await this.#keys.ringWithoutStore()) ?? (await this.open('read')).ring;
+  async loadKeyRingForReading(): Promise<KeyRing> {
+    return (await this.#keys.readWriterOrMaintenanceRing()) ?? (await this.open('read')).ring;
   }
 
   async open(purpose: StoreNeed): Promise<OpenedStore> {
@@ -95,7 +95,7 @@ export class PooledStore {
   }
 
   async openWithoutKey(): Promise<Store> {
-    const openPromise = (this.#opening ??= this.#openStore(this.#retrying));
+    const openPromise = (this.#opening ??= this.#openStore(this.#storageWithRetries));
     try {
       return await this.#withTimeout(openPromise);
     } catch (error) {
@@ -107,14 +107,14 @@ export class PooledStore {
 
   /** Reads the store's root file without retries. Concurrent callers share one request. */
   async probe(): Promise<void> {
-    this.#probe ??= this.#openStore(this.#observed)
+    this.#probe ??= this.#openStore(this.#storageWithoutRetries)
       .then(() => undefined)
       .finally(() => (this.#probe = undefined));
     return this.#probe;
   }
 
   async close(): Promise<void> {
-    await this.#retrying.close();
+    await this.#storageWithRetries.close();
   }
 
   readonly #warnRecovered = ({ name, was, version, modified }: RecoveredObject): void => {
@@ -127,18 +127,18 @@ export class PooledStore {
     const store = await openStore(storage, {
       cache: this.#cache,
       warn: this.#warn,
-      expectedIds: () => Promise.resolve(this.#id === undefined ? [] : [this.#id]),
+      expectedIds: () => Promise.resolve(this.#expectedStoreId === undefined ? [] : [this.#expectedStoreId]),
     });
     const endpointOverride = describeEndpointOverride(storage);
     if (endpointOverride !== undefined) this.#warn(endpointOverride);
-    this.#id ??= store.id;
-    if (store.id !== this.#id) throw this.#storeReplacedError(store.id);
+    this.#expectedStoreId ??= store.id;
+    if (store.id !== this.#expectedStoreId) throw this.#storeReplacedError(store.id);
     return store;
   }
 
   async #openStorage(): Promise<Storage> {
     const storage = await openStorage(this.config.url, buildConfiguredStorageOptions(this.config));
-    if (this.#id === undefined) return storage;
+    if (this.#expectedStoreId === undefined) return storage;
     try {
       await this.#openStore(storage);
       return storage;
@@ -150,7 +150,7 @@ export class PooledStore {
 
   /** Adds a timeout, because a silent server or a lost mount would otherwise block forever. */
   #withTimeout<T>(work: Promise<T>): Promise<T> {
-    return withTimeout(work, this.#giveUpAfterMs * 2, (ms) => storeHangsError(this.config.name, ms));
+    return withTimeout(work, this.#giveUpAfterMs * 2, (ms) => storeTimeoutError(this.config.name, ms));
   }
 
   #storeReplacedError(actualId: string): PlatformError {
@@ -158,7 +158,7 @@ export class PooledStore {
     const remedy = id === undefined ? 'start the services again' : `set stores.${name}.id to its id`;
     return new PlatformError(
       'store.changed',
-      `The store ${name} was replaced by a different store: its id was ${this.#id!}, and now it is ${actualId}.`,
+      `The store ${name} was replaced by a different store: its id was ${this.#expectedStoreId!}, and now it is ${actualId}.`,
       {
         advice: `Check what is mounted or served there. If the new store is intended, ${remedy}.`,
         context: { store: name },
@@ -167,7 +167,7 @@ export class PooledStore {
   }
 }
 
-export function storeHangsError(store: string, ms: number): PlatformError {
+export function storeTimeoutError(store: string, ms: number): PlatformError {
   return new PlatformError(
     'store.hangs',
     `The store ${store} has not answered for ${(ms / 1000).toFixed(1)} s.`,

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type S3SignIn } from '../config/configuration.ts';
-import { s3Credentials } from './store-keys-and-credentials.ts';
+import { readS3Credentials } from './store-keys-and-credentials.ts';
 
 describe('S3 credentials', () => {
   let folder: string;
@@ -26,12 +26,12 @@ describe('S3 credentials', () => {
   it('are read from files, and expire soon so that they are reread', async () => {
     file('id', 'AKIA1\n');
     file('secret', 's3cret\n');
-    const { expiration, ...first } = await s3Credentials(fromFiles());
+    const { expiration, ...first } = await readS3Credentials(fromFiles());
     expect(first).toEqual({ accessKeyId: 'AKIA1', secretAccessKey: 's3cret' });
     expect(expiration!.getTime()).toBeGreaterThan(Date.now());
     file('secret', 'another\n');
     const sessionToken = file('token', 'for a while');
-    expect(await s3Credentials(fromFiles({ sessionToken }))).toMatchObject({
+    expect(await readS3Credentials(fromFiles({ sessionToken }))).toMatchObject({
       secretAccessKey: 'another',
       sessionToken: 'for a while',
     });
@@ -44,11 +44,11 @@ describe('S3 credentials', () => {
       accessKeyId: 'ID',
       secretAccessKey: 'SECRET',
     } as const;
-    expect(await s3Credentials(signIn, { ID: 'AKIA1\n', SECRET: 's3cret\r\n' })).toEqual({
+    expect(await readS3Credentials(signIn, { ID: 'AKIA1\n', SECRET: 's3cret\r\n' })).toEqual({
       accessKeyId: 'AKIA1',
       secretAccessKey: 's3cret',
     });
-    await expect(s3Credentials(signIn, { ID: 'AKIA1', SECRET: '' })).rejects.toMatchObject({
+    await expect(readS3Credentials(signIn, { ID: 'AKIA1', SECRET: '' })).rejects.toMatchObject({
       code: 'storage.bad-credentials',
       message: expect.stringContaining('The variable SECRET') as unknown,
     });
@@ -60,9 +60,9 @@ describe('S3 credentials', () => {
       code: 'storage.bad-credentials',
       advice: expect.stringContaining('stores.offsite.s3') as unknown,
     };
-    await expect(s3Credentials(fromFiles())).rejects.toMatchObject(missing);
+    await expect(readS3Credentials(fromFiles())).rejects.toMatchObject(missing);
     file('secret', '\n');
-    await expect(s3Credentials(fromFiles())).rejects.toMatchObject({
+    await expect(readS3Credentials(fromFiles())).rejects.toMatchObject({
       ...missing,
       message: expect.stringContaining('is empty') as unknown,
     });

@@ -11,7 +11,7 @@ async function newPlace(): Promise<StoragePlace> {
   return {
     address: { url: root },
     open: async () => layered(root),
-    modeOf: async (name) => (await stat(path.join(root, name))).mode,
+    readPermissionBits: async (name) => (await stat(path.join(root, name))).mode,
     remove: () => rm(root, { recursive: true, force: true }),
   };
 }

@@ -23,7 +23,7 @@ type Role = 'writer' | 'keeper' | 'owner';
 
 interface KeptRing {
   /** Identifies the state of the key files when the ring was read. */
-  readonly stamp: string;
+  readonly fingerprint: string;
   readonly ring: Promise<KeyRing>;
 }
 
@@ -34,8 +34,8 @@ const KEY_LISTING_INTERVAL_MS = 5 * 60_000;
 export class StoreKeys {
   readonly #config: StoreConfig;
   readonly #onWarning: (sentence: string) => void;
-  readonly #keptRings = new Map<Role, KeptRing>();
-  #keyFiles: { readonly names: string; readonly lookedAt: number } | undefined;
+  readonly #cachedRings = new Map<Role, KeptRing>();
+  #keyFiles: { readonly names: string; readonly listedAtMs: number } | undefined;
 
   constructor(config: StoreConfig, onWarning: (sentence: string) => void) {
     this.#config = config;
@@ -63,24 +63,24 @@ export class StoreKeys {
     if (role === undefined) throw this.#noKeyError();
     const keyFileNames = role === 'owner' ? await this.#readKeyFileNames(store) : '';
     const keyFilesFingerprint = `${await fingerprintFiles(this.#listKeyFilesForRole(role))} ${keyFileNames}`;
-    const cachedRing = this.#keptRings.get(role);
-    if (cachedRing?.stamp === keyFilesFingerprint) return cachedRing.ring;
-    const newRing: KeptRing = { stamp: keyFilesFingerprint, ring: this.#readRing(store, role) };
-    this.#keptRings.set(role, newRing);
+    const cachedRing = this.#cachedRings.get(role);
+    if (cachedRing?.fingerprint === keyFilesFingerprint) return cachedRing.ring;
+    const newRing: KeptRing = { fingerprint: keyFilesFingerprint, ring: this.#readRing(store, role) };
+    this.#cachedRings.set(role, newRing);
     try {
       return await newRing.ring;
     } catch (error) {
-      if (this.#keptRings.get(role) === newRing) this.#keptRings.delete(role);
+      if (this.#cachedRings.get(role) === newRing) this.#cachedRings.delete(role);
       throw error;
     }
   }
 
   async #readKeyFileNames({ storage }: Store): Promise<string> {
     const now = performance.now();
-    if (this.#keyFiles === undefined || now - this.#keyFiles.lookedAt > KEY_LISTING_INTERVAL_MS) {
+    if (this.#keyFiles === undefined || now - this.#keyFiles.listedAtMs > KEY_LISTING_INTERVAL_MS) {
       const names: string[] = [];
       for await (const { name } of storage.list(KEYS_PREFIX)) names.push(name);
-      this.#keyFiles = { names: names.join(' '), lookedAt: now };
+      this.#keyFiles = { names: names.join(' '), listedAtMs: now };
     }
     return this.#keyFiles.names;
   }
@@ -89,12 +89,12 @@ export class StoreKeys {
    * The writer or maintenance ring, read without the store. Undefined if there is only an owner key, which
    * needs the store's key files.
    */
-  async ringWithoutStore(): Promise<KeyRing | undefined> {
+  async readWriterOrMaintenanceRing(): Promise<KeyRing | undefined> {
     const role = this.#chooseKeyRole('read');
     if (role === undefined || role === 'owner') return undefined;
     const [file] = this.#listKeyFilesForRole(role);
     return (
-      (await this.#keptRings.get(role)?.ring) ??
+      (await this.#cachedRings.get(role)?.ring) ??
       createCredentialRing((await readCredentialFile(file!)).credential)
     );
   }
@@ -103,20 +103,21 @@ export class StoreKeys {
   #chooseKeyRole(purpose: StoreNeed): Role | undefined {
     const { writerKeyFile, maintenanceKeyFile, identityFile, passphraseFile } = this.#config;
     const fileExists = (file: string | undefined): boolean => file !== undefined && existsSync(file);
-    const owner = identityFile !== undefined || passphraseFile !== undefined ? 'owner' : undefined;
-    if (purpose === 'decrypt') return owner;
-    const hasOwner = fileExists(identityFile) || fileExists(passphraseFile);
+    const ownerRoleIfConfigured =
+      identityFile !== undefined || passphraseFile !== undefined ? 'owner' : undefined;
+    if (purpose === 'decrypt') return ownerRoleIfConfigured;
+    const ownerKeyFileExists = fileExists(identityFile) || fileExists(passphraseFile);
     if (purpose === 'keep')
-      return maintenanceKeyFile !== undefined && (fileExists(maintenanceKeyFile) || !hasOwner)
+      return maintenanceKeyFile !== undefined && (fileExists(maintenanceKeyFile) || !ownerKeyFileExists)
         ? 'keeper'
-        : owner;
+        : ownerRoleIfConfigured;
     // Read with another key if the writer key file is missing. All services share one configuration, but the
     // maintenance and drill workers do not get the writer key.
     if (purpose === 'read' && !fileExists(writerKeyFile)) {
       if (fileExists(maintenanceKeyFile)) return 'keeper';
-      if (hasOwner) return 'owner';
+      if (ownerKeyFileExists) return 'owner';
     }
-    return writerKeyFile !== undefined ? 'writer' : owner;
+    return writerKeyFile !== undefined ? 'writer' : ownerRoleIfConfigured;
   }
 
   #listKeyFilesForRole(role: Role): string[] {
@@ -147,7 +148,7 @@ export class StoreKeys {
    */
   async #requireExpectedStore(store: Store): Promise<void> {
     const { name, id, writerKeyFile, maintenanceKeyFile } = this.#config;
-    const otherRing = await this.ringWithoutStore().catch(() => undefined);
+    const otherRing = await this.readWriterOrMaintenanceRing().catch(() => undefined);
     if (otherRing !== undefined)
       requireKeyBelongsToStore(
         store,
@@ -212,7 +213,7 @@ function toFileList(file: string | undefined): string[] {
 
 /** A text that changes with the files. An unreadable file is left to fail later with a better error. */
 async function fingerprintFiles(files: readonly string[]): Promise<string> {
-  const stamps = files.map(async (file) => {
+  const fingerprints = files.map(async (file) => {
     try {
       const { ino, mtimeMs, size } = await stat(file);
       return `${ino}:${mtimeMs}:${size}`;
@@ -220,7 +221,7 @@ async function fingerprintFiles(files: readonly string[]): Promise<string> {
       return 'missing';
     }
   });
-  return (await Promise.all(stamps)).join(' ');
+  return (await Promise.all(fingerprints)).join(' ');
 }
 
 /** Credential files are reread at this interval, so that a changed secret takes effect quickly. */
@@ -234,7 +235,7 @@ const AWS_REFRESH_MARGIN_MS = 5 * 60_000;
  *
  * @throws StorageError `storage.bad-credentials`, which names the file or variable but never the value
  */
-export async function s3Credentials(
+export async function readS3Credentials(
   { name, from, accessKeyId, secretAccessKey, sessionToken }: S3SignIn & Pick<StoreConfig, 'name'>,
   environment: Readonly<Record<string, string | undefined>> = process.env,
 ): Promise<S3Credentials> {

@@ -72,7 +72,7 @@ describe('a store of the pool', () => {
       indexStoresByName(main.config('main', { identityFile: main.pathInFolder('identity') })),
     );
     expect((await stores.open('main', 'backup')).ring.role).toBe('owner');
-    expect(stores.can('main', 'decrypt')).toBe(true);
+    expect(stores.hasKeyFor('main', 'decrypt')).toBe(true);
   });
 
   it('must match the configured id or the writer key, even if the owner key opens it', async () => {
@@ -107,7 +107,7 @@ describe('a store of the pool', () => {
 
   it('says that the key of an owner is needed where it is not configured', async () => {
     const stores = createPool(indexStoresByName(main.config('main')));
-    expect([stores.can('main', 'read'), stores.can('main', 'decrypt')]).toEqual([true, false]);
+    expect([stores.hasKeyFor('main', 'read'), stores.hasKeyFor('main', 'decrypt')]).toEqual([true, false]);
     await expect(stores.open('main', 'decrypt')).rejects.toMatchObject({
       code: 'key.needs-owner',
       message: expect.stringContaining('store main') as unknown,
@@ -127,7 +127,7 @@ describe('a store of the pool', () => {
         ),
       );
       const found = await Promise.all(roles);
-      expect(stores.can('main', 'keep')).toBe(found[1] !== 'key.needs-keeper');
+      expect(stores.hasKeyFor('main', 'keep')).toBe(found[1] !== 'key.needs-keeper');
       await stores.close();
       return found;
     };
@@ -158,7 +158,7 @@ describe('a store of the pool', () => {
           return `${code}: ${message.includes(identityFile)}`;
         },
       );
-      expect([stores.can('main', 'decrypt'), await opening]).toEqual([
+      expect([stores.hasKeyFor('main', 'decrypt'), await opening]).toEqual([
         isThere,
         isThere ? 'opened' : 'key.needs-owner: true',
       ]);
@@ -269,10 +269,10 @@ describe('a key', () => {
       ),
     );
     await rename(main.pathInFolder('store'), main.pathInFolder('away'));
-    expect((await stores.keyOf('writer')).store).toBe(main.bundle.store);
-    await expect(stores.keyOf('owner')).rejects.toMatchObject({ code: 'storage.missing' });
+    expect((await stores.loadKeyRingForReading('writer')).store).toBe(main.bundle.store);
+    await expect(stores.loadKeyRingForReading('owner')).rejects.toMatchObject({ code: 'storage.missing' });
     await rename(main.pathInFolder('away'), main.pathInFolder('store'));
-    expect((await stores.keyOf('owner')).role).toBe('owner');
+    expect((await stores.loadKeyRingForReading('owner')).role).toBe('owner');
   });
 });
 
@@ -328,7 +328,10 @@ describe('a store with outages', () => {
     await expect(put()).rejects.toMatchObject({ code: 'storage.missing' });
     // The first attempt detects a different folder, and the second one the different store id.
     await expect(put()).rejects.toMatchObject({ code: 'store.changed' });
-    expect(await stores.health('main')).toMatchObject({ healthy: false, error: { code: 'store.changed' } });
+    expect(await stores.checkHealth('main')).toMatchObject({
+      healthy: false,
+      error: { code: 'store.changed' },
+    });
     await rm(main.pathInFolder('store'));
     await rename(main.pathInFolder('away'), main.pathInFolder('store'));
     expect(await put()).toBe('created');
@@ -346,18 +349,21 @@ describe('the health of a store', () => {
         main.config('s3', { url: 's3://bucket/x', kind: 's3' }),
       ),
     );
-    expect(await stores.health('main')).toMatchObject({
+    expect(await stores.checkHealth('main')).toMatchObject({
       name: 'main',
       kind: 'local',
       healthy: true,
       error: undefined,
     });
-    expect(await stores.health('gone')).toMatchObject({ healthy: false, error: { code: 'storage.missing' } });
-    expect(await stores.health('empty')).toMatchObject({
+    expect(await stores.checkHealth('gone')).toMatchObject({
+      healthy: false,
+      error: { code: 'storage.missing' },
+    });
+    expect(await stores.checkHealth('empty')).toMatchObject({
       healthy: false,
       error: { code: 'store.not-a-store' },
     });
-    expect(await stores.health('s3')).toMatchObject({
+    expect(await stores.checkHealth('s3')).toMatchObject({
       kind: 's3',
       healthy: false,
       error: { code: 'storage.wrong-region', advice: expect.stringContaining('?region=') as unknown },

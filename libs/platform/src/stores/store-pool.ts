@@ -6,7 +6,7 @@ import { withTimeout } from '@etcd-kloset/timing';
 import { type StoreConfig } from '../config/configuration.ts';
 import { PlatformError } from '../errors.ts';
 import { type StoreRequest } from './observed-storage.ts';
-import { storeHangsError, PooledStore } from './pooled-store.ts';
+import { storeTimeoutError, PooledStore } from './pooled-store.ts';
 
 /**
  * The purpose for which a store is opened: reading records, backing up, maintenance, or decrypting with the
@@ -38,7 +38,7 @@ export interface StorePool {
   /** @throws PlatformError `store.unknown` */
   config(name: string): StoreConfig;
   /** Whether a configured key of the store allows the given purpose. */
-  can(name: string, purpose: StoreNeed): boolean;
+  hasKeyFor(name: string, purpose: StoreNeed): boolean;
   /**
    * Opens a store with the least privileged key that suffices. The result is cached, and key files are reread
    * when they change.
@@ -53,9 +53,9 @@ export interface StorePool {
    *
    * @throws what {@link open} throws
    */
-  keyOf(name: string): Promise<KeyRing>;
+  loadKeyRingForReading(name: string): Promise<KeyRing>;
   /** Checks a store within a time limit. Store errors are returned, not thrown. */
-  health(name: string): Promise<StoreHealth>;
+  checkHealth(name: string): Promise<StoreHealth>;
   close(): Promise<void>;
 }
 
@@ -93,11 +93,11 @@ export function createStorePool(options: StorePoolOptions): StorePool {
   return {
     names: [...pooledStores.keys()],
     config: (name) => requireStore(name).config,
-    can: (name, purpose) => requireStore(name).hasKeyFor(purpose),
+    hasKeyFor: (name, purpose) => requireStore(name).hasKeyFor(purpose),
     open: async (name, purpose) => requireStore(name).open(purpose),
-    keyOf: async (name) => requireStore(name).keyWithoutStore(),
+    loadKeyRingForReading: async (name) => requireStore(name).loadKeyRingForReading(),
     openWithoutKey: async (name) => requireStore(name).openWithoutKey(),
-    health: async (name) => checkHealth(requireStore(name), healthTimeoutMs),
+    checkHealth: async (name) => checkHealth(requireStore(name), healthTimeoutMs),
     async close() {
       await Promise.all([...pooledStores.values()].map((store) => store.close()));
     },
@@ -124,7 +124,7 @@ export async function checkHealth(
   const startedAt = performance.now();
   let error: StoreHealth['error'];
   try {
-    await withTimeout(store.probe(), timeoutMs, (ms) => storeHangsError(name, ms));
+    await withTimeout(store.probe(), timeoutMs, (ms) => storeTimeoutError(name, ms));
   } catch (caughtError) {
     if (!isKlosetError(caughtError)) throw caughtError;
     const { code, advice } = caughtError;

@@ -47,7 +47,7 @@ interface Gauge<Labels extends readonly string[]> {
    *
    * @returns a function that unregisters it
    */
-  observe(look: () => Iterable<Observed<Labels>> | Promise<Iterable<Observed<Labels>>>): () => void;
+  observe(readSamples: () => Iterable<Observed<Labels>> | Promise<Iterable<Observed<Labels>>>): () => void;
 }
 
 export type InstrumentsOf<Table> = {
@@ -144,7 +144,7 @@ function createInstrument(
 
 /** The UCUM unit for OpenTelemetry. The name already ends in the unit, so Prometheus appends no suffix. */
 function toUcumUnit(name: string): string {
-  const base = name.replace(/_total$/, '');
-  if (base.endsWith('_seconds')) return 's';
-  return base.endsWith('_bytes') ? 'By' : '';
+  const nameWithoutTotal = name.replace(/_total$/, '');
+  if (nameWithoutTotal.endsWith('_seconds')) return 's';
+  return nameWithoutTotal.endsWith('_bytes') ? 'By' : '';
 }

@@ -1,7 +1,13 @@
 import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { resolveTestProgram, describeWith, freePorts, RedisServer, requireRedis } from '@etcd-kloset/testing';
+import {
+  resolveTestProgram,
+  describeWith,
+  reserveFreePorts,
+  RedisServer,
+  requireRedis,
+} from '@etcd-kloset/testing';
 import { CHUNKS_IN_TRACE } from './job-telemetry.ts';
 import { GrpcReceiver } from './spec-support/grpc-receiver.ts';
 import { OtlpReceiver, type ReceivedSpan } from './spec-support/otlp-receiver.ts';
@@ -156,7 +162,7 @@ await describeWith(requireRedis(), 'a trace through jobs', (program) => {
   });
 
   it('does not block shutdown when the collector is unavailable', async () => {
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const unreachableUrl = `http://127.0.0.1:${port}`;
     await run('job-sender-main.ts', 1, {
       OTEL_EXPORTER_OTLP_ENDPOINT: unreachableUrl,

@@ -147,19 +147,21 @@ export function createJobTelemetry(tracer: Tracer): BullMQTelemetry<Context> {
       },
       // Ignore the worker's current context, which is unrelated to its next job.
       fromMetadata(_active: Context, metadata: string) {
-        const sender = contextManager.fromMetadata(ROOT_CONTEXT, metadata);
-        return LINK in (JSON.parse(metadata) as object) ? withSeparateTraceFlag(sender) : sender;
+        const producerContext = contextManager.fromMetadata(ROOT_CONTEXT, metadata);
+        return LINK in (JSON.parse(metadata) as object)
+          ? withSeparateTraceFlag(producerContext)
+          : producerContext;
       },
     },
   };
 }
 
-function startProcessingSpan(tracer: Tracer, name: string, sender = ROOT_CONTEXT) {
+function startProcessingSpan(tracer: Tracer, name: string, producerContext = ROOT_CONTEXT) {
   const kind = SpanKind.CONSUMER;
-  const senderContext = trace.getSpanContext(sender);
-  if (senderContext === undefined || !hasSeparateTraceFlag(sender))
-    return tracer.startSpan(name, { kind }, sender);
-  return tracer.startSpan(name, { kind, links: [{ context: senderContext }] }, ROOT_CONTEXT);
+  const producerSpanContext = trace.getSpanContext(producerContext);
+  if (producerSpanContext === undefined || !hasSeparateTraceFlag(producerContext))
+    return tracer.startSpan(name, { kind }, producerContext);
+  return tracer.startSpan(name, { kind, links: [{ context: producerSpanContext }] }, ROOT_CONTEXT);
 }
 
 function markSpanFailed(span: Span, message: string): void {

@@ -37,13 +37,13 @@ function selectTemporality(type: InstrumentType): AggregationTemporality {
 /** Sends metrics over OTLP at an interval, when the environment says so. */
 export async function createOtlpReaders(env: NodeJS.ProcessEnv): Promise<IMetricReader[]> {
   if (!isExportEnabled('metrics', env)) return [];
-  const interval = parsePositive(env.OTEL_METRIC_EXPORT_INTERVAL) ?? 60_000;
-  const timeout = parsePositive(env.OTEL_METRIC_EXPORT_TIMEOUT) ?? 30_000;
+  const intervalMs = parsePositive(env.OTEL_METRIC_EXPORT_INTERVAL) ?? 60_000;
+  const timeoutMs = parsePositive(env.OTEL_METRIC_EXPORT_TIMEOUT) ?? 30_000;
   return [
     new PeriodicExportingMetricReader({
       exporter: await createOtlpExporter(env),
-      exportIntervalMillis: interval,
-      exportTimeoutMillis: Math.min(timeout, interval),
+      exportIntervalMillis: intervalMs,
+      exportTimeoutMillis: Math.min(timeoutMs, intervalMs),
     }),
   ];
 }

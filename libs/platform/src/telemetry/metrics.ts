@@ -196,8 +196,8 @@ const RESOLUTION_MS = 10;
 
 /** Registers the process metrics. @returns a function that unregisters them */
 export function registerProcessMetrics(metrics: Metrics): () => void {
-  const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
-  delay.enable();
+  const eventLoopDelayHistogram = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
+  eventLoopDelayHistogram.enable();
   const toUnlabelledSample = (value: number) => [{ value, labels: {} }];
   const startedAtSeconds = Date.now() / 1000 - process.uptime();
   const stopCallbacks = [
@@ -210,13 +210,13 @@ export function registerProcessMetrics(metrics: Metrics): () => void {
     metrics.heapUsed.observe(() => toUnlabelledSample(process.memoryUsage().heapUsed)),
     metrics.externalMemory.observe(() => toUnlabelledSample(process.memoryUsage().external)),
     metrics.eventLoopDelay.observe(() => {
-      const maxDelaySeconds = delay.max / 1e9;
-      delay.reset();
+      const maxDelaySeconds = eventLoopDelayHistogram.max / 1e9;
+      eventLoopDelayHistogram.reset();
       return toUnlabelledSample(Math.max(0, maxDelaySeconds - RESOLUTION_MS / 1000));
     }),
   ];
   return () => {
     for (const stopObserving of stopCallbacks) stopObserving();
-    delay.disable();
+    eventLoopDelayHistogram.disable();
   };
 }

@@ -13,7 +13,7 @@ import { type Logger } from '../logs/logger.ts';
 import { isExportEnabled } from './metric-readers.ts';
 
 /** The OpenTelemetry SDK is global, so all services in a process share one instance. */
-let runningTracer: { readonly users: Set<symbol>; readonly stop: () => Promise<void> } | undefined;
+let runningTracer: { readonly serviceTokens: Set<symbol>; readonly stop: () => Promise<void> } | undefined;
 
 /**
  * Starts exporting traces if the `OTEL_…` variables enable it. The exporters read `process.env` themselves.
@@ -26,12 +26,12 @@ export async function startTracing(
   log: Logger,
 ): Promise<(() => Promise<void>) | undefined> {
   if (!isExportEnabled('traces', env)) return undefined;
-  runningTracer ??= { users: new Set(), stop: await startSdk(service, log) };
-  const { users, stop } = runningTracer;
-  const user = Symbol(service);
-  users.add(user);
+  runningTracer ??= { serviceTokens: new Set(), stop: await startSdk(service, log) };
+  const { serviceTokens, stop } = runningTracer;
+  const serviceToken = Symbol(service);
+  serviceTokens.add(serviceToken);
   return async () => {
-    if (!users.delete(user) || users.size > 0) return;
+    if (!serviceTokens.delete(serviceToken) || serviceTokens.size > 0) return;
     runningTracer = undefined;
     await stop();
   };

@@ -38,7 +38,7 @@ export function startBackgroundLoop(
   const runLoop = async (): Promise<void> => {
     let lastError: string | undefined;
     while (!signal.aborted) {
-      let pause = everyMs;
+      let pauseMs = everyMs;
       try {
         await work(signal);
         if (lastError !== undefined) log.info('A background task has recovered.', { task: name });
@@ -50,9 +50,10 @@ export function startBackgroundLoop(
         if (message !== lastError)
           log.warn('A background task failed and will be retried.', { task: name, error });
         lastError = message;
-        pause = Math.max(everyMs, MIN_PAUSE_AFTER_ERROR_MS);
+        pauseMs = Math.max(everyMs, MIN_PAUSE_AFTER_ERROR_MS);
       }
-      if (!isWoken) await sleep(pause, undefined, { signal: pauseController.signal }).catch(() => undefined);
+      if (!isWoken)
+        await sleep(pauseMs, undefined, { signal: pauseController.signal }).catch(() => undefined);
       isWoken = false;
       pauseController = new AbortController();
     }
@@ -91,7 +92,7 @@ export async function runWithCancellationCheck<Result>(
 ): Promise<Result> {
   signal.throwIfAborted();
   await check();
-  const stop = new AbortController();
+  const cancelController = new AbortController();
   let isPolling = false;
   const pollForCancellation = async (): Promise<void> => {
     // Skip this poll if the previous one is still running, so that checks do not pile up while Redis is unavailable.
@@ -100,13 +101,13 @@ export async function runWithCancellationCheck<Result>(
     try {
       await check();
     } catch (error) {
-      if (toRedisError(error) === undefined) stop.abort(error);
+      if (toRedisError(error) === undefined) cancelController.abort(error);
     } finally {
       isPolling = false;
     }
   };
   const timer = setInterval(() => void pollForCancellation(), CHECK_INTERVAL_MS);
-  const combinedSignal = AbortSignal.any([signal, stop.signal]);
+  const combinedSignal = AbortSignal.any([signal, cancelController.signal]);
   try {
     return await work(combinedSignal);
   } catch (error) {

@@ -35,7 +35,7 @@ export abstract class QueueProcessor implements OnApplicationBootstrap, BeforeAp
   }
 
   /** Starts the workers, normally with {@link startQueueWorker}. */
-  protected abstract start(): readonly Worker[];
+  protected abstract startWorkers(): readonly Worker[];
 
   /** Releases queues, threads and timers. It is called once, when no job is running any more. */
   protected abstract close(): Promise<void>;
@@ -43,7 +43,7 @@ export abstract class QueueProcessor implements OnApplicationBootstrap, BeforeAp
   onApplicationBootstrap(): void {
     const { asked: stopSignal } = this.boot.stop;
     if (stopSignal.aborted) return;
-    this.#workers = this.start();
+    this.#workers = this.startWorkers();
     for (const worker of this.#workers) monitorWorker(this.boot, worker);
     // Nest shuts modules down one after the other. The signal lets all of them drain at the same time.
     stopSignal.addEventListener('abort', () => void this.#drain());
@@ -55,8 +55,10 @@ export abstract class QueueProcessor implements OnApplicationBootstrap, BeforeAp
   }
 
   #drain(): Promise<unknown> {
-    const { drain } = this.boot.config.limits;
-    return (this.#drained ??= Promise.all(this.#workers.map((worker) => drainWorker(worker, drain))));
+    const { drain: drainTimeoutMs } = this.boot.config.limits;
+    return (this.#drained ??= Promise.all(
+      this.#workers.map((worker) => drainWorker(worker, drainTimeoutMs)),
+    ));
   }
 }
 
@@ -77,14 +79,14 @@ export function monitorWorker({ health, metrics, stop }: Boot, worker: Worker): 
   worker.on('failed', (job) => {
     if (job !== undefined && job.finishedOn === undefined) metrics.jobRetries.add(1, { queue });
   });
-  return health.liveness(`worker of ${queue}`, () => {
+  return health.registerLivenessCheck(`worker of ${queue}`, () => {
     if (worker.isRunning() || stop.asked.aborted) return Promise.resolve(undefined);
     return Promise.reject(new Error(`The worker of the queue ${queue} has stopped.`));
   });
 }
 
 /** The entry point of a worker service. It exits the process. */
-export async function runWorkers(service: ServiceName, module: ModuleFactory): Promise<never> {
+export async function runWorkerService(service: ServiceName, module: ModuleFactory): Promise<never> {
   // Keeping V8's young generation from growing saves a fifth of the memory at almost no cost in speed. V8
   // rereads the flag at every collection.
   setFlagsFromString('--semi-space-growth-factor=1');

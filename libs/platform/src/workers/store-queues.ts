@@ -13,7 +13,7 @@ import { type Configuration } from '../config/configuration.ts';
 /** One queue per store, opened on first use. */
 export interface StoreQueues<Name extends QueueName> {
   /** @throws PlatformError `store.unknown` */
-  of(store: string): JobQueue<Name>;
+  getQueue(store: string): JobQueue<Name>;
   close(): Promise<void>;
 }
 
@@ -27,7 +27,7 @@ export function openPerStoreQueues<Name extends QueueName>(
 ): StoreQueues<Name> {
   const openQueues = new Map<string, JobQueue<Name>>();
   return {
-    of: (store) => {
+    getQueue: (store) => {
       const queue =
         openQueues.get(store) ??
         openQueue(redis, getQueueName({ kind: stores.config(store).kind, store }), {
@@ -58,7 +58,7 @@ export interface CopyQueues {
    * Queues a copy job for each replication target. It is idempotent and never fails, because the API queues
    * any copy that is missing.
    */
-  announce(arrival: ArrivedSnapshot): Promise<void>;
+  enqueueReplication(arrival: ArrivedSnapshot): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -71,10 +71,10 @@ export function openCopyQueues({
 }: Pick<Boot, 'config' | 'log' | 'redis' | 'stores' | 'telemetry'>): CopyQueues {
   const queues = openPerStoreQueues({ log, redis, stores, telemetry }, copiesQueue);
   return {
-    announce: async ({ store: from, cluster, folder, snapshot }) => {
+    enqueueReplication: async ({ store: from, cluster, folder, snapshot }) => {
       for (const targetStore of config.stores[from]?.replicateTo ?? []) {
         try {
-          await addCopy(queues.of(targetStore), {
+          await addCopy(queues.getQueue(targetStore), {
             version: 1,
             from,
             to: targetStore,

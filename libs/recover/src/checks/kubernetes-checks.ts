@@ -1,4 +1,4 @@
-import { plural, PROGRAM, formatNameList } from '@etcd-kloset/errors';
+import { formatCountWithNoun, PROGRAM, formatNameList } from '@etcd-kloset/errors';
 import { type Check } from '../check-result.ts';
 import { type HostProbes, type KubernetesAddresses } from '../host/host-probes.ts';
 
@@ -64,15 +64,18 @@ export class KubernetesChecks {
   }
 
   async #checkApiServers(): Promise<Result> {
-    for (const { name, local, probes } of this.#hosts) {
-      const { ok, text } = await probes.getFromApiServer({ server: local, path: '/readyz' });
+    for (const { name, local: localServerUrl, probes } of this.#hosts) {
+      const { ok, text } = await probes.getFromApiServer({ server: localServerUrl, path: '/readyz' });
       if (!ok) {
         return failedOutcome(
           `the API server on ${name} is not ready: ${text}`,
           `On ${name}, read its log (\`crictl logs\`) and that of the kubelet (\`journalctl -u kubelet\`).`,
         );
       }
-      const cacheResponse = await probes.getFromApiServer({ server: local, path: ROOT_CA_FROM_CACHE });
+      const cacheResponse = await probes.getFromApiServer({
+        server: localServerUrl,
+        path: ROOT_CA_FROM_CACHE,
+      });
       if (!cacheResponse.ok) {
         return failedOutcome(
           `the API server on ${name} does not serve ConfigMaps yet, so pods cannot start: ${cacheResponse.text}`,
@@ -93,13 +96,13 @@ export class KubernetesChecks {
   }
 
   async #checkServiceEndpoints(): Promise<Result> {
-    const slice = await this.#getFromAnyApiServer<EndpointSlice>(
+    const endpointSlice = await this.#getFromAnyApiServer<EndpointSlice>(
       '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes',
     );
-    const addresses = (slice.endpoints ?? []).flatMap((endpoint) => endpoint.addresses);
+    const addresses = (endpointSlice.endpoints ?? []).flatMap((endpoint) => endpoint.addresses);
     const answers = await Promise.all(
       addresses.map((address) => {
-        const server = `https://${address.includes(':') ? `[${address}]` : address}:${slice.ports?.[0]?.port ?? 6443}`;
+        const server = `https://${address.includes(':') ? `[${address}]` : address}:${endpointSlice.ports?.[0]?.port ?? 6443}`;
         return this.#hosts[0].probes.getFromApiServer({ server, path: '/livez' });
       }),
     );
@@ -142,7 +145,7 @@ export class KubernetesChecks {
         'Run `systemctl restart kubelet` there. If a node is gone for good, run `kubectl delete node NAME`.',
       );
     }
-    const detail = `the kubelets of ${plural(nodes.length - nodesNotRenewingLease.length, 'node')} renew their leases`;
+    const detail = `the kubelets of ${formatCountWithNoun(nodes.length - nodesNotRenewingLease.length, 'node')} renew their leases`;
     if (nodesNotRenewingLease.length === 0) return passedOutcome(detail);
     return {
       status: 'warning',
@@ -168,8 +171,8 @@ export class KubernetesChecks {
   /** Asks a host's own API server, because the load balancer may still lead to an old cluster. */
   async #getFromAnyApiServer<T>(path: string): Promise<T> {
     let reason = '';
-    for (const { local, probes } of this.#hosts) {
-      const { ok, text } = await probes.getFromApiServer({ server: local, path });
+    for (const { local: localServerUrl, probes } of this.#hosts) {
+      const { ok, text } = await probes.getFromApiServer({ server: localServerUrl, path });
       if (ok) return JSON.parse(text) as T;
       reason = text;
     }

@@ -40,32 +40,44 @@ export interface CheckRequest {
 
 /** Repeats the checks until none fails or the time is up, and returns their last results. */
 export async function pollChecksUntilPassOrTimeout(
-  { hosts, leftBehind, cluster, startsBackup, isEtcdStarting = false, timeoutMs }: CheckRequest,
+  {
+    hosts,
+    leftBehind: excludedMembers,
+    cluster,
+    startsBackup,
+    isEtcdStarting = false,
+    timeoutMs,
+  }: CheckRequest,
   { report, signal }: { readonly report: { note(sentence: string): void }; readonly signal: AbortSignal },
 ): Promise<Check[]> {
-  const [firstApiHost, ...apiHosts] = await findApiServerHosts(hosts);
-  const excludedMemberNames = leftBehind.map(({ name }) => name);
-  const kubernetes = firstApiHost && new KubernetesChecks([firstApiHost, ...apiHosts], excludedMemberNames);
+  const [firstApiHost, ...otherApiHosts] = await findApiServerHosts(hosts);
+  const excludedMemberNames = excludedMembers.map(({ name }) => name);
+  const kubernetesChecker =
+    firstApiHost && new KubernetesChecks([firstApiHost, ...otherApiHosts], excludedMemberNames);
   const backupUnits = await listBackupServiceUnits(hosts);
-  const isEtcdOnly = kubernetes === undefined && backupUnits.length === 0;
+  const isEtcdOnly = kubernetesChecker === undefined && backupUnits.length === 0;
   const deadlineMs =
     Date.now() + (timeoutMs ?? (isEtcdOnly && !isEtcdStarting ? ETCD_ONLY_TIMEOUT_MS : TIMEOUT_MS));
-  let etcd: EtcdCheck | undefined;
+  let etcdCheckResult: EtcdCheck | undefined;
   let lastNote = { check: '', at: 0 };
   const runRound = async (): Promise<Check[] | undefined> => {
-    const kubernetesChecks = (await kubernetes?.run()) ?? [NO_KUBERNETES];
+    const kubernetesChecks = (await kubernetesChecker?.run()) ?? [NO_KUBERNETES];
     const isLastRound = Date.now() >= deadlineMs;
     // Hashing and backing up read the whole database, so they wait until Kubernetes has started.
     const isEtcdCheckDue = isLastRound || !kubernetesChecks.some(hasFailed);
-    if (isEtcdCheckDue && (etcd === undefined || hasFailed(etcd.check))) {
-      etcd = await checkEtcdOnHosts(hosts, leftBehind);
-      if (startsBackup && !hasFailed(etcd.check))
+    if (isEtcdCheckDue && (etcdCheckResult === undefined || hasFailed(etcdCheckResult.check))) {
+      etcdCheckResult = await checkEtcdOnHosts(hosts, excludedMembers);
+      if (startsBackup && !hasFailed(etcdCheckResult.check))
         await Promise.all(hosts.map(({ probes }) => probes.startBackups()));
     }
     const checks =
-      etcd === undefined
+      etcdCheckResult === undefined
         ? kubernetesChecks
-        : [etcd.check, ...kubernetesChecks, await checkBackups(cluster, etcd.clusterId, backupUnits)];
+        : [
+            etcdCheckResult.check,
+            ...kubernetesChecks,
+            await checkBackups(cluster, etcdCheckResult.clusterId, backupUnits),
+          ];
     const failedCheck = checks.find(hasFailed);
     if (failedCheck === undefined || isLastRound) return checks;
     if (failedCheck.name !== lastNote.check || Date.now() - lastNote.at > REPEAT_NOTE_MS) {
@@ -104,7 +116,7 @@ async function listBackupServiceUnits(hosts: readonly CheckedHost[]): Promise<st
 
 async function checkEtcdOnHosts(
   hosts: readonly CheckedHost[],
-  leftBehind: readonly KnownMember[],
+  excludedMembers: readonly KnownMember[],
 ): Promise<EtcdCheck> {
   const firstHost = hosts.find(({ member }) => member !== undefined);
   if (firstHost?.member === undefined) {
@@ -116,5 +128,9 @@ async function checkEtcdOnHosts(
       ? []
       : [{ id: '', learner: false, name: member.name, peerUrls: member.peerUrls }],
   );
-  return firstHost.probes.checkEtcd({ host: firstHost.member, others: otherMembers, leftBehind });
+  return firstHost.probes.checkEtcd({
+    host: firstHost.member,
+    others: otherMembers,
+    leftBehind: excludedMembers,
+  });
 }

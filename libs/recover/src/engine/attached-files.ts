@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { plural } from '@etcd-kloset/errors';
+import { formatCountWithNoun } from '@etcd-kloset/errors';
 import { findNewestSnapshot, hasHostFiles } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type AttachedFile, readAttachments } from '@etcd-kloset/restore';
@@ -75,7 +75,7 @@ export class AttachedFiles {
         },
       );
     }
-    const address = await host.run.chooseAddress([...oldAddresses, hostFileSet.origin.address]);
+    const address = await host.operations.chooseAddress([...oldAddresses, hostFileSet.origin.address]);
     const { files, setup } = adaptFilesToNewHost(
       selectAttachmentsForHost(hostFileSet.files, undefined),
       hostFileSet.origin,
@@ -88,8 +88,8 @@ export class AttachedFiles {
   }
 
   /** Compares a host with the files that it should have after the recovery in this journal. */
-  async compare(
-    host: Pick<Host, 'name' | 'run'>,
+  async compareWithHost(
+    host: Pick<Host, 'name' | 'operations'>,
     journal: Pick<Journal, 'host' | 'newHost' | 'replacedFiles'>,
   ): Promise<FileComparison> {
     const { host: member, newHost, replacedFiles = [] } = journal;
@@ -114,33 +114,36 @@ export class AttachedFiles {
 
   async #findHostFiles(snapshotChoice: 'own' | 'newest' | 'earlier'): Promise<HostFileSet | undefined> {
     const { requireStore, report, signal } = this.#session;
-    let source = this.#snapshot;
-    if (source !== undefined && snapshotChoice !== 'own') {
-      const beforeId = snapshotChoice === 'earlier' ? source.summary.id : undefined;
-      const summary = await findNewestSnapshot(source.cluster, hasHostFiles, {
+    let sourceSnapshot = this.#snapshot;
+    if (sourceSnapshot !== undefined && snapshotChoice !== 'own') {
+      const beforeId = snapshotChoice === 'earlier' ? sourceSnapshot.summary.id : undefined;
+      const summary = await findNewestSnapshot(sourceSnapshot.cluster, hasHostFiles, {
         before: beforeId,
         limit: Infinity,
       });
-      source = summary && (await requireStore().openSnapshot(summary.id, summary.cluster, report.warn));
+      sourceSnapshot =
+        summary && (await requireStore().openSnapshot(summary.id, summary.cluster, report.warn));
     }
-    if (source === undefined) return undefined;
-    const files = await readAttachments(source, signal);
+    if (sourceSnapshot === undefined) return undefined;
+    const files = await readAttachments(sourceSnapshot, signal);
     const member = await detectMemberFromAttachedFiles(selectAttachmentsForHost(files, undefined));
     const origin =
       member?.kind === 'kubeadm'
         ? { name: member.name, address: parsePeerAddress(member.peerUrls) }
         : undefined;
-    return { summary: source.summary, files, origin };
+    return { summary: sourceSnapshot.summary, files, origin };
   }
 }
 
 /** The files can contain private keys, so only their names are sent to the host. */
 export async function compareAttachedFilesWithHost(
-  { name: host, run }: Pick<Host, 'name' | 'run'>,
+  { name: host, operations }: Pick<Host, 'name' | 'operations'>,
   files: readonly AttachedFile[],
   snapshotId: string,
 ): Promise<FileComparison> {
-  const comparison = await run.compareFiles(files.map((file) => ({ ...file, bytes: new Uint8Array(0) })));
+  const comparison = await operations.compareFiles(
+    files.map((file) => ({ ...file, bytes: new Uint8Array(0) })),
+  );
   const differingFiles = files
     .filter(({ name, bytes }) => ![undefined, hash('sha256', bytes)].includes(comparison.sha256s[name]))
     .map(({ name }) => name);
@@ -151,7 +154,7 @@ export async function compareAttachedFilesWithHost(
     lines: [
       ...describeFiles(`The recovery gives ${host} the attached files that it lacks`, comparison.missing),
       ...describeFiles(
-        `It leaves ${plural(differingFiles.length, 'file')} on ${host} unchanged, although the backup has other content`,
+        `It leaves ${formatCountWithNoun(differingFiles.length, 'file')} on ${host} unchanged, although the backup has other content`,
         differingFiles,
       ),
       ...describeFiles(

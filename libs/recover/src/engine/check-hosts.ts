@@ -29,7 +29,7 @@ export async function checkHosts(session: Session, { hosts, unreachable }: Hosts
     (oldMember) => !hosts.some(({ member }) => member !== undefined && isSameMember(member, oldMember)),
   );
   const clusterChecks = await verifyCluster(session, {
-    hosts: hosts.map(({ name, run, member }) => ({ name, probes: run, member })),
+    hosts: hosts.map(({ name, operations, member }) => ({ name, probes: operations, member })),
     leftBehind,
     clusterName: journal?.choices.cluster,
     startsBackup: false,

@@ -24,7 +24,7 @@ export interface OldMembers {
   /** The members in this host's database. */
   readonly inDatabase: readonly KnownMember[];
   /** The most recent known membership, even if this host's data is outdated or lost. */
-  readonly last: readonly KnownMember[];
+  readonly latestMembership: readonly KnownMember[];
   /**
    * Every member that any source mentions. One that is not in the new cluster could keep running on old data.
    */
@@ -76,7 +76,7 @@ export async function findOldMembers(
   // A voter never becomes a learner again, and a database may have missed the promotion: any source that says "voter" is right.
   const voterIds = new Set(allMembers.filter(({ learner }) => !learner).map(({ id }) => id));
   // A member that was planned but never started has no name in the cluster.
-  const withKnownNames = (members: readonly KnownMember[]): readonly KnownMember[] =>
+  const correctNamesAndLearnerFlags = (members: readonly KnownMember[]): readonly KnownMember[] =>
     members.map((member) => ({
       ...member,
       name:
@@ -84,11 +84,11 @@ export async function findOldMembers(
       learner: member.learner && !voterIds.has(member.id),
     }));
   return {
-    inDatabase: withKnownNames(databaseMembers),
-    last: withKnownNames(
+    inDatabase: correctNamesAndLearnerFlags(databaseMembers),
+    latestMembership: correctNamesAndLearnerFlags(
       isDatabaseNewerThanBackup || backupMembers.length === 0 ? databaseMembers : backupMembers,
     ),
-    all: listUniqueMembers(withKnownNames(allMembers)),
+    all: listUniqueMembers(correctNamesAndLearnerFlags(allMembers)),
   };
 }
 
@@ -166,12 +166,12 @@ export function listExcludedMembers(
   members: ReadonlyMap<string, readonly string[]>,
   { name, peerUrls }: Pick<RecoverableMember, 'name' | 'peerUrls'>,
 ): readonly KnownMember[] {
-  const remainingMembers = [...members, [name, peerUrls] as const].map(([memberName, urls]) => ({
+  const newClusterMembers = [...members, [name, peerUrls] as const].map(([memberName, urls]) => ({
     name: memberName,
     peerUrls: urls,
   }));
   return allMembers.filter(
-    (member) => !remainingMembers.some((remainingMember) => isSameMember(remainingMember, member)),
+    (member) => !newClusterMembers.some((remainingMember) => isSameMember(remainingMember, member)),
   );
 }
 
@@ -225,11 +225,11 @@ export function requireMemberInPlan(
  * @throws RecoverError `recover.still-runs`
  */
 export async function requireExcludedMembersStopped(
-  { run, journal }: Pick<Participant, 'run' | 'journal'>,
+  { operations, journal }: Pick<Participant, 'operations' | 'journal'>,
   excluded: readonly KnownMember[],
   unreachable: readonly UnreachableHost[],
 ): Promise<void> {
-  const runningMembers = await run.findRunningMembers({ member: journal.host, others: excluded });
+  const runningMembers = await operations.findRunningMembers({ member: journal.host, others: excluded });
   if (runningMembers.length === 0) return;
   const splitBrainMessage = `etcd is running on ${formatNameList(runningMembers.map(formatMemberName))}, which will not be in the new cluster, so two clusters would accept writes`;
   const howToStop =

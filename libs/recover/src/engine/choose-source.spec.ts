@@ -9,7 +9,7 @@ const summary = { id: '7f3a9c', time: '2026-12-20T10:00:00Z', revision: 144_725,
 async function menu(differences: object | undefined, others: readonly string[] = []): Promise<string> {
   const explanations: string[] = [];
   const asked = chooseRecoverySource({
-    requested: undefined,
+    requestedSource: undefined,
     state: { data, differences, cluster: undefined } as unknown as SourceChoice['state'],
     summary: summary as unknown as SnapshotSummary,
     point: {
@@ -76,7 +76,7 @@ it('a cluster that serves with all its data is rolled back only if the command n
     explain: () => undefined,
   } as unknown as SourceChoice;
   await expect(chooseRecoverySource(choice)).rejects.toThrow('this cluster is serving');
-  expect(await chooseRecoverySource({ ...choice, requested: 'snapshot' })).toBe('snapshot');
+  expect(await chooseRecoverySource({ ...choice, requestedSource: 'snapshot' })).toBe('snapshot');
 });
 
 it('the choice of a source warns about the alarms that a running etcd reports, and otherwise about those in its data', () => {

@@ -1,6 +1,6 @@
 /* Decides between the two sources of a recovery: a restore point in the store, or the data of a member. */
 import { findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
-import { formatCount, formatTime, isKlosetError, plural } from '@etcd-kloset/errors';
+import { formatCount, formatTime, isKlosetError, formatCountWithNoun } from '@etcd-kloset/errors';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { listAlarmAndAuthWarnings } from '@etcd-kloset/restore';
 import { formatRestorePoint, type RestorePlan } from '@etcd-kloset/restore-plan';
@@ -34,7 +34,7 @@ export type RecoverySource = 'snapshot' | 'member';
 
 export interface SourceChoice {
   /** The source that the command line chose, with a restore point or with `--from-member`. */
-  readonly requested: RecoverySource | undefined;
+  readonly requestedSource: RecoverySource | undefined;
   /** The member with the newest data. */
   readonly state: MemberState;
   /** Undefined with `--from-member`. */
@@ -56,27 +56,27 @@ export interface SourceChoice {
  *
  * @throws RecoverError `recover.not-agreed`, `recover.no-member`
  */
-export async function chooseRecoverySource(choice: SourceChoice): Promise<RecoverySource> {
-  const { requested, state, summary, commands, ask, explain } = choice;
-  const isReadable = typeof state.data !== 'string';
-  if (requested === 'member' && !isReadable) {
+export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<RecoverySource> {
+  const { requestedSource, state, summary, commands, ask, explain } = sourceInputs;
+  const isMemberDataReadable = typeof state.data !== 'string';
+  if (requestedSource === 'member' && !isMemberDataReadable) {
     throw new RecoverError('recover.no-member', `cannot recover from this member's data: ${state.data}`, {
       advice: 'Omit --from-member to recover from a snapshot.',
     });
   }
-  if (hasLostData(state, summary)) return chooseSourceAfterDataLoss(choice, summary!);
-  if (requested !== undefined) return requested;
+  if (hasLostData(state, summary)) return chooseSourceAfterDataLoss(sourceInputs, summary!);
+  if (requestedSource !== undefined) return requestedSource;
   if (state.cluster?.quorum === true) {
     throw new RecoverError(
       'recover.not-agreed',
       'this cluster is serving, so it needs no recovery unless you want to roll it back',
       {
-        advice: `To roll it back to ${formatRestorePoint(choice.point!)}, run: ${commands.snapshot}`,
+        advice: `To roll it back to ${formatRestorePoint(sourceInputs.point!)}, run: ${commands.snapshot}`,
       },
     );
   }
-  if (!isReadable) return 'snapshot';
-  explain(formatRecoverySourceChoices(choice));
+  if (!isMemberDataReadable) return 'snapshot';
+  explain(formatRecoverySourceChoices(sourceInputs));
   if (ask === undefined) {
     throw new RecoverError(
       'recover.not-agreed',
@@ -101,15 +101,15 @@ export async function chooseRecoverySource(choice: SourceChoice): Promise<Recove
  * with `--yes` must still name the snapshot.
  */
 function chooseSourceAfterDataLoss(
-  { requested, state, commands, ask, explain }: SourceChoice,
+  { requestedSource, state, commands, ask, explain }: SourceChoice,
   { id, time, revision }: SnapshotSummary,
 ): RecoverySource {
   explain(
     `\nThis etcd has lost data. It serves at revision ${formatCount(findHighestMemberRevision(state))}, but snapshot ${id} of ${formatTime(time)} has ` +
       `revision ${formatCount(revision)}: it started empty after the snapshot, or was rolled back.` +
-      `${requested === 'member' ? ' --from-member keeps that loss. Omit it to recover from the backup.' : ''}\n`,
+      `${requestedSource === 'member' ? ' --from-member keeps that loss. Omit it to recover from the backup.' : ''}\n`,
   );
-  if (requested !== undefined) return requested;
+  if (requestedSource !== undefined) return requestedSource;
   if (ask !== undefined) return 'snapshot';
   throw new RecoverError('recover.not-agreed', 'this etcd has lost data, and no snapshot was named', {
     advice: `Recover from the snapshot: ${commands.snapshot}`,
@@ -145,7 +145,7 @@ export function describeRecoveryFromMember({ data, differences }: MemberState, i
     ...(missingKeyCount === 0
       ? []
       : [
-          `However, the snapshot has ${plural(missingKeyCount, 'key')} that this member lacks. They were deleted later, or lost in an earlier recovery.`,
+          `However, the snapshot has ${formatCountWithNoun(missingKeyCount, 'key')} that this member lacks. They were deleted later, or lost in an earlier recovery.`,
         ]),
   ].join(' ');
 }
@@ -164,7 +164,7 @@ function describeLostWrites({ data, differences }: MemberState, time: Date | und
   const lostKeyCount = differences.onlyHere + differences.changed;
   if (lostKeyCount === 0) return "It contains all of this member's data.";
   const lostPeriodMs = time === undefined ? -1 : data.writtenAt.getTime() - time.getTime();
-  return `Later writes are lost: ${plural(lostKeyCount, 'key')} changed${lostPeriodMs < 0 ? '' : ` in ${formatDuration(lostPeriodMs)}`}.`;
+  return `Later writes are lost: ${formatCountWithNoun(lostKeyCount, 'key')} changed${lostPeriodMs < 0 ? '' : ` in ${formatDuration(lostPeriodMs)}`}.`;
 }
 
 /** Warns about the alarms and passwords that a recovery from a member's data keeps. */
@@ -193,9 +193,9 @@ export async function askToRestoreNewestWrite({
   report,
   signal,
 }: Session): Promise<boolean> {
-  const hasChosen =
+  const isRestorePointGiven =
     (options.reference ?? options.time ?? options.revision ?? options.recoveryPlan) !== undefined;
-  if (ask === undefined || hasChosen || [options.yes, options.dryRun, options.json].includes(true))
+  if (ask === undefined || isRestorePointGiven || [options.yes, options.dryRun, options.json].includes(true))
     return false;
   // Ignore errors and warnings here, because the recovery opens the snapshot again and reports them then.
   const snapshot = await requireStore()

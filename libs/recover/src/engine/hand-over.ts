@@ -1,7 +1,7 @@
 /* k3s, RKE2, OpenShift and Talos restore etcd with their own commands. `recover` provides the snapshot file, and prints their procedure. */
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { formatBytes, plural, shellCommand, suggestCommand } from '@etcd-kloset/errors';
+import { formatBytes, formatCountWithNoun, formatShellCommand, suggestCommand } from '@etcd-kloset/errors';
 import { resolveHostPath } from '@etcd-kloset/hosts';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
@@ -37,49 +37,55 @@ export async function prepareDistributionRestore(
   request: RequestedSource,
 ): Promise<0> {
   const { options, report } = session;
-  const kind = host?.member.kind ?? 'talos';
+  const distribution = host?.member.kind ?? 'talos';
   if (request.point === undefined) {
-    throw new RecoverError('recover.nothing-there', `${kind} has its own command to recover from a member`, {
-      advice: 'Omit --from-member. The printed procedure includes that command.',
-    });
+    throw new RecoverError(
+      'recover.nothing-there',
+      `${distribution} has its own command to recover from a member`,
+      {
+        advice: 'Omit --from-member. The printed procedure includes that command.',
+      },
+    );
   }
   if (options.restoreManifests === true) {
     throw new RecoverError(
       'recover.no-manifests',
-      `--restore-manifests works only with kubeadm, not with ${kind}`,
+      `--restore-manifests works only with kubeadm, not with ${distribution}`,
       {
         advice: "Omit it, and follow the distribution's own procedure for a rollback.",
       },
     );
   }
   const seenRevision =
-    host === undefined ? 0 : findHighestMemberRevision(await host.run.inspectMember({ member: host.member }));
-  const point = await planRestoreForRecovery(session, request.point, {
+    host === undefined
+      ? 0
+      : findHighestMemberRevision(await host.operations.inspectMember({ member: host.member }));
+  const restorePlan = await planRestoreForRecovery(session, request.point, {
     seenRevision,
     bumpRevision: options.bumpRevision,
   });
-  const { summary } = point.snapshot;
+  const { summary } = restorePlan.snapshot;
   // The revision bump is written into the snapshot file, because only OpenShift 4.18 and later adds one itself. A
   // second bump is harmless.
-  if (point.bumpRevision > 0) requireNotOpaqueForBump(summary);
+  if (restorePlan.bumpRevision > 0) requireNotOpaqueForBump(summary);
   const procedure = (await buildDistributionProcedure(
     host?.member ?? 'talos',
     summary,
-    async (file) => (await host?.run.hasFile(file)) ?? false,
+    async (file) => (await host?.operations.hasFile(file)) ?? false,
   ))!;
-  point.notes.forEach(report.note);
-  point.warnings.forEach(report.warn);
-  const restorePointLine = `Restore point: ${formatRestorePoint(point)}.`;
+  restorePlan.notes.forEach(report.note);
+  restorePlan.warnings.forEach(report.warn);
+  const restorePointLine = `Restore point: ${formatRestorePoint(restorePlan)}.`;
   const recoverFromMemberLines =
     procedure.withoutBackup.length === 0
       ? []
       : [
           `If a member's data is intact, it is newer than any backup. To recover from it:\n\n${formatCommands(procedure.withoutBackup)}\n`,
         ];
-  const document = {
+  const jsonOutput = {
     snapshot: summary.id,
     cluster: summary.cluster,
-    bumpRevision: point.bumpRevision,
+    bumpRevision: restorePlan.bumpRevision,
     needs: procedure.needs,
     withoutBackup: procedure.withoutBackup,
   };
@@ -89,13 +95,13 @@ export async function prepareDistributionRestore(
 
   if (host !== undefined && !session.isLocal) {
     const followUpSteps = [
-      buildCopySnapshotInstruction(session, host, point, procedure),
+      buildCopySnapshotInstruction(session, host, restorePlan, procedure),
       ...procedure.commands,
     ];
     // --json: with --ssh, for a distribution with its own restore procedure
-    report.answer({ ...document, distribution: host.member.kind, next: followUpSteps }, () =>
+    report.answer({ ...jsonOutput, distribution: host.member.kind, next: followUpSteps }, () =>
       [
-        `${host.name} runs ${kind}, which restores etcd with its own commands. Nothing has been restored yet.`,
+        `${host.name} runs ${distribution}, which restores etcd with its own commands. Nothing has been restored yet.`,
         ...recoverFromMemberLines,
         `${restorePointLine} To restore it (${procedure.source}):`,
         formatCommands(followUpSteps),
@@ -110,27 +116,27 @@ export async function prepareDistributionRestore(
       : resolveHostPath({ root: path.resolve(options.hostRoot ?? '/') }, file).here;
   const file = path.join(toLocalPath(procedure.folder), procedure.file);
   const { missing: missingFiles = [], lines = [] } =
-    (host && (await request.attached.compare(host, { host: host.member }))) ?? {};
+    (host && (await request.attachedFiles.compareWithHost(host, { host: host.member }))) ?? {};
   // The snapshot file is written last. It never overwrites a file, so an interrupted run can be repeated only while it does not exist.
   const phases: Phase[] = [
     ...(missingFiles.length === 0
       ? []
       : [
           {
-            what: `restore ${plural(missingFiles.length, 'attached file')} that this host lacks`,
-            act: () => host!.run.restoreFiles(missingFiles),
+            description: `restore ${formatCountWithNoun(missingFiles.length, 'attached file')} that this host lacks`,
+            execute: () => host!.operations.restoreFiles(missingFiles),
           },
         ]),
     {
-      what: `write the snapshot to ${file}${point.bumpRevision === 0 ? '' : `, with its revision bumped by ${point.bumpRevision}`}`,
-      act: async () => {
+      description: `write the snapshot to ${file}${restorePlan.bumpRevision === 0 ? '' : `, with its revision bumped by ${restorePlan.bumpRevision}`}`,
+      execute: async () => {
         await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
-        if (kind === 'openshift')
-          await writeStaticPodArchive(session, point.snapshot, toLocalPath(procedure.needs[0]!.path));
-        const { size } = await restoreToFile(point.snapshot, file, {
+        if (distribution === 'openshift')
+          await writeStaticPodArchive(session, restorePlan.snapshot, toLocalPath(procedure.needs[0]!.path));
+        const { size } = await restoreToFile(restorePlan.snapshot, file, {
           progress: report.progress,
           signal: session.signal,
-          bumpRevision: point.bumpRevision,
+          bumpRevision: restorePlan.bumpRevision,
         });
         report.note(`wrote ${formatBytes(size)}`);
       },
@@ -142,7 +148,7 @@ export async function prepareDistributionRestore(
   );
   await runPhases(session, phases);
   // --json: without --ssh, for a distribution with its own restore procedure
-  report.answer({ ...document, file, next: procedure.commands }, () =>
+  report.answer({ ...jsonOutput, file, next: procedure.commands }, () =>
     [
       `wrote snapshot ${summary.id} to ${file}`,
       ...neededFileNotes,
@@ -161,7 +167,7 @@ function buildCopySnapshotInstruction(
 ): Handover['commands'][number] {
   const { snapshot, revision, bumpRevision } = point;
   const { id, cluster } = snapshot.summary;
-  const remoteInstallCommand = `sudo install -D -m 600 /dev/stdin ${shellCommand([`${folder}/${file}`])}`;
+  const remoteInstallCommand = `sudo install -D -m 600 /dev/stdin ${formatShellCommand([`${folder}/${file}`])}`;
   return {
     title: 'Copy the snapshot',
     on: 'elsewhere',
@@ -169,7 +175,7 @@ function buildCopySnapshotInstruction(
     why: `Write the snapshot file, and copy it to ${name}, where the restore takes place.`,
     command: [
       suggestCommand('restore', [id], { revision, ...storeOptions, cluster, bumpRevision, output: file }),
-      `${shellCommand(['ssh', name, remoteInstallCommand])} < ${file} && rm ${file}`,
+      `${formatShellCommand(['ssh', name, remoteInstallCommand])} < ${file} && rm ${file}`,
     ].join('\n  '),
   };
 }

@@ -12,7 +12,7 @@ import { type Session } from './session.ts';
 export interface Host extends HostFacts {
   /** The ssh destination, or {@link THIS_HOST}. */
   readonly name: string;
-  readonly run: HostOperations;
+  readonly operations: HostOperations;
 }
 
 export interface Hosts {
@@ -28,8 +28,11 @@ export function withInspectedHosts<Result>(
   session: Session,
   work: (hosts: Hosts) => Promise<Result>,
 ): Promise<Result> {
-  const { options, report, signal, waits } = session;
-  const inspectAndWork = async ({ hosts, unreachable }: ConnectedHosts<HostOperations>): Promise<Result> => {
+  const { options, report, signal, waitNotices } = session;
+  const lockInspectAndRunWork = async ({
+    hosts,
+    unreachable,
+  }: ConnectedHosts<HostOperations>): Promise<Result> => {
     if (options.check !== true) await lockHosts(session, hosts);
     return work({
       hosts: await runOnAll(session, hosts, (host) => inspectRecoveryHost(session, host)),
@@ -38,7 +41,9 @@ export function withInspectedHosts<Result>(
   };
   if (session.isLocal) {
     const run = createLocalOperations(session);
-    return inspectAndWork({ hosts: [{ name: THIS_HOST, run }], unreachable: [] }).finally(run.unlock);
+    return lockInspectAndRunWork({ hosts: [{ name: THIS_HOST, operations: run }], unreachable: [] }).finally(
+      run.unlock,
+    );
   }
   const sshOptions = {
     agentCommand: 'recover-agent',
@@ -47,18 +52,18 @@ export function withInspectedHosts<Result>(
     mayPrompt: session.ask !== undefined,
     report,
     signal,
-    waits,
+    waits: waitNotices,
   };
-  return withSshHosts([...options.ssh, ...options.rejoin], sshOptions, inspectAndWork);
+  return withSshHosts([...options.ssh, ...options.rejoin], sshOptions, lockInspectAndRunWork);
 }
 
-function createLocalOperations({ options, report, ask, signal, waits }: Session): HostOperations {
+function createLocalOperations({ options, report, ask, signal, waitNotices }: Session): HostOperations {
   const operations = createHostOperations({
     files: { root: path.resolve(options.hostRoot ?? '/') },
     report: {
       note: report.note,
       warn: report.warn,
-      waitingFor: (subject) => waits.describeWait(THIS_HOST, subject),
+      waitingFor: (subject) => waitNotices.setWaitSubject(THIS_HOST, subject),
     },
     ask,
     signal,
@@ -66,7 +71,7 @@ function createLocalOperations({ options, report, ask, signal, waits }: Session)
   return new Proxy(operations, {
     get: (_, name: keyof HostOperations) => (argument: never) =>
       // Start the operation only after `waitFor` has registered it, because it may immediately report what it is waiting for.
-      waits.waitFor<unknown>(
+      waitNotices.trackHostWork<unknown>(
         THIS_HOST,
         Promise.resolve().then<unknown>(() => operations[name](argument)),
       ),
@@ -75,7 +80,7 @@ function createLocalOperations({ options, report, ask, signal, waits }: Session)
 
 export async function inspectRecoveryHost(
   { options }: Session,
-  { name, run }: Pick<Host, 'name' | 'run'>,
+  { name, operations }: Pick<Host, 'name' | 'operations'>,
 ): Promise<Host> {
   const { distribution, member, initialAdvertisePeerUrls, dataDir, walDir } = options;
   const memberOptions = {
@@ -86,11 +91,16 @@ export async function inspectRecoveryHost(
     dataDir,
     walDir,
   };
-  return { name, run, ...(await run.inspectHost({ ...memberOptions, isUndo: options.undo === true })) };
+  return {
+    name,
+    operations,
+    ...(await operations.inspectHost({ ...memberOptions, isUndo: options.undo === true })),
+  };
 }
 
 async function lockHosts(session: Session, hosts: ConnectedHosts<HostOperations>['hosts']): Promise<void> {
-  const identities = hosts.length === 1 ? [] : await runOnAll(session, hosts, ({ run }) => run.identify());
+  const identities =
+    hosts.length === 1 ? [] : await runOnAll(session, hosts, ({ operations }) => operations.identify());
   const duplicates = hosts.filter(
     (_, at) => identities.filter((identity) => identity === identities[at]).length > 1,
   );
@@ -100,7 +110,7 @@ async function lockHosts(session: Session, hosts: ConnectedHosts<HostOperations>
       'Name each host once.',
     );
   const operator = describeOperator(process.env);
-  await runOnAll(session, hosts, ({ run }) => run.lock(operator));
+  await runOnAll(session, hosts, ({ operations }) => operations.lock(operator));
 }
 
 /**

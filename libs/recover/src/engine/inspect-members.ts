@@ -1,6 +1,13 @@
 /* Finds out what the hosts of a new recovery have, and shows it to the operator. */
 import { isIP } from 'node:net';
-import { formatBytes, formatCount, formatFields, formatTable, formatTime, plural } from '@etcd-kloset/errors';
+import {
+  formatBytes,
+  formatCount,
+  formatFields,
+  formatTable,
+  formatTime,
+  formatCountWithNoun,
+} from '@etcd-kloset/errors';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { RecoverError } from '../errors.ts';
@@ -43,7 +50,7 @@ export function inspectMembers(
         !existingMembers.some((existingMember) => isSameMember(existingMember, oldMember)),
     )
     .map(({ peerUrls }) => parsePeerAddress(peerUrls));
-  const isCompared = session.isLocal && session.options.recoveryPlan === undefined;
+  const shouldCompareWithSnapshot = session.isLocal && session.options.recoveryPlan === undefined;
   return runOnAll(session, hosts, async (host): Promise<MemberHost> => {
     if (host.member === undefined && host.role !== 'blank') throw noMemberError(host);
     const setup =
@@ -52,8 +59,8 @@ export function inspectMembers(
         : { member: host.member };
     const { member } = setup;
     const [state, kubernetes] = await Promise.all([
-      host.run.inspectMember({ member, snapshot: isCompared ? snapshot : undefined }),
-      host.run.inspectKubernetes(member),
+      host.operations.inspectMember({ member, snapshot: shouldCompareWithSnapshot ? snapshot : undefined }),
+      host.operations.inspectKubernetes(member),
     ]);
     return { ...host, ...setup, state, kubernetes };
   });
@@ -77,17 +84,19 @@ export async function setUpReplacementHost(
         cause ??
         'Run this on a control-plane host, name the hosts with --ssh, or create a data directory with `restore --data-dir`.',
     });
-  const set = (await host.run.hasFile(MICROK8S)) ? undefined : await attachedFiles.readHostFiles('newest');
-  if (set === undefined) throw noEtcdError(host);
-  const { id, time } = set.summary;
+  const hostFileSet = (await host.operations.hasFile(MICROK8S))
+    ? undefined
+    : await attachedFiles.readHostFiles('newest');
+  if (hostFileSet === undefined) throw noEtcdError(host);
+  const { id, time } = hostFileSet.summary;
   const { missing: missingFiles, lines } = await compareAttachedFilesWithHost(
     host,
-    selectAttachmentsForHost(set.files, undefined),
+    selectAttachmentsForHost(hostFileSet.files, undefined),
     id,
   );
   if (missingFiles.length === 0) throw noEtcdError(host);
   const member = await detectMemberFromAttachedFiles(missingFiles);
-  if (member !== undefined) await requireReady(session, { ...host, member }, snapshot!.summary);
+  if (member !== undefined) await requireRestoreToolAndSpace(session, { ...host, member }, snapshot!.summary);
   session.report.explain(
     `${noEtcdError(host).message}.\nSnapshot ${id} of ${formatTime(time)} has the files of a host attached. Continue only if this host replaces that host, with the same name and address.`,
   );
@@ -95,17 +104,19 @@ export async function setUpReplacementHost(
     session,
     [
       ...lines,
-      formatPhases(session, [{ what: `restore ${plural(missingFiles.length, 'attached file')}` }]),
+      formatPhases(session, [
+        { description: `restore ${formatCountWithNoun(missingFiles.length, 'attached file')}` },
+      ]),
     ].join('\n'),
   );
-  await host.run.restoreFiles(missingFiles);
-  const replacement = await inspectRecoveryHost(session, host);
-  if (replacement.member === undefined) throw noEtcdError(replacement);
-  return replacement;
+  await host.operations.restoreFiles(missingFiles);
+  const reinspectedHost = await inspectRecoveryHost(session, host);
+  if (reinspectedHost.member === undefined) throw noEtcdError(reinspectedHost);
+  return reinspectedHost;
 }
 
 /** Checks what the recovery of a replacement host needs, before the first file is written. */
-async function requireReady(
+async function requireRestoreToolAndSpace(
   session: Session,
   host: Host & { member: RecoverableMember },
   summary: SnapshotSummary,
@@ -122,11 +133,11 @@ async function requireReady(
     );
   }
   await planRestoreToolInstallation(session, [host], summary.etcd.version);
-  await host.run.requireSpace({ member, bytes: estimateRestoredDatabaseBytes(summary) });
+  await host.operations.requireSpace({ member, bytes: estimateRestoredDatabaseBytes(summary) });
 }
 
 /** Returns the host with the newest data that has not been lost, or any host if there is none. */
-export function chooseNewestHost(
+export function chooseHostWithNewestData(
   hosts: readonly MemberHost[],
   summary: SnapshotSummary | undefined,
 ): MemberHost {
@@ -147,8 +158,8 @@ export function formatHosts(
     if (newHost !== undefined) return 'none: a blank host';
     if (typeof data === 'string') return `unreadable: ${data}`;
     const writtenAt = formatTime(data.writtenAt.toISOString());
-    const loss = !isOtherCluster && hasLostData(state, summary) ? ' (data lost)' : '';
-    return `${formatBytes(data.bytes)} at revision ${formatCount(data.revision)}, written ${writtenAt}${loss}`;
+    const dataLossSuffix = !isOtherCluster && hasLostData(state, summary) ? ' (data lost)' : '';
+    return `${formatBytes(data.bytes)} at revision ${formatCount(data.revision)}, written ${writtenAt}${dataLossSuffix}`;
   };
   if (isLocal) return formatLocalHost(hosts[0]!, describeData(hosts[0]!));
   const storedMembers = summary?.etcd.members ?? [];
@@ -172,21 +183,21 @@ export function formatHosts(
 }
 
 /** A single host cannot show the other members in rows of their own, so it lists their answers. */
-function formatLocalHost({ member, state: { cluster } }: MemberHost, data: string): string {
+function formatLocalHost({ member, state: { cluster } }: MemberHost, dataDescription: string): string {
   const { name, peerUrls, version, kind, configuredIn, dataDir } = member;
   const members = cluster?.members ?? [];
-  const silentMembers = members
+  const unresponsiveNames = members
     .filter(({ status }) => status === undefined)
     .map((member) => member.name || member.id);
-  const answers =
-    `${members.length - silentMembers.length} of ${plural(members.length, 'member')} answer` +
-    `${silentMembers.length === 0 ? '' : ` (no answer from ${silentMembers.join(', ')})`}; ${cluster?.quorum === true ? 'it is serving' : 'there is no quorum'}`;
+  const clusterStatusText =
+    `${members.length - unresponsiveNames.length} of ${formatCountWithNoun(members.length, 'member')} answer` +
+    `${unresponsiveNames.length === 0 ? '' : ` (no answer from ${unresponsiveNames.join(', ')})`}; ${cluster?.quorum === true ? 'it is serving' : 'there is no quorum'}`;
   return [
     `This host has etcd ${version ?? 'of an unknown version'} (${kind}, configured in ${configuredIn})`,
     formatFields([
       ['member', [name, ...peerUrls].join(' ')],
-      ['data', `${dataDir}: ${data}`],
-      ['cluster', cluster === undefined ? 'no member answers' : answers],
+      ['data', `${dataDir}: ${dataDescription}`],
+      ['cluster', cluster === undefined ? 'no member answers' : clusterStatusText],
     ]),
   ].join('\n');
 }

@@ -26,7 +26,7 @@ export async function isBackupOfAnotherCluster(
   );
   if (hosts.length === 0) return false;
   const { members } = snapshot.summary.etcd;
-  const storedMembers = members.length > 0 ? members : await readSnapshotMembers(snapshot);
+  const snapshotMembers = members.length > 0 ? members : await readSnapshotMembers(snapshot);
   const hostMembers = hosts.flatMap(
     ({ member, state: { data } }): Pick<KnownMember, 'name' | 'peerUrls'>[] => [
       member,
@@ -34,10 +34,12 @@ export async function isBackupOfAnotherCluster(
     ],
   );
   const peerUrls = hostMembers.flatMap((member) => member.peerUrls);
-  if (storedMembers.some((member) => member.peerUrls.some((url) => peerUrls.includes(url)))) return false;
+  if (snapshotMembers.some((member) => member.peerUrls.some((url) => peerUrls.includes(url)))) return false;
 
-  const rows = hosts.flatMap(({ state: { data } }) => (typeof data === 'string' ? [] : data.oldestRows));
-  if (await hasAnyRow(snapshot, rows, signal)) return false;
+  const oldestRowsOnHosts = hosts.flatMap(({ state: { data } }) =>
+    typeof data === 'string' ? [] : data.oldestRows,
+  );
+  if (await hasAnyRow(snapshot, oldestRowsOnHosts, signal)) return false;
 
   const files = (await attachedFiles.readHostFiles('earlier'))?.files ?? [];
   const authorityMatches = hosts.flatMap(({ kubernetes: { authorities } }) =>
@@ -47,7 +49,9 @@ export async function isBackupOfAnotherCluster(
   );
   // Many clusters use the same member names, so names are compared only if the certificate authorities cannot be compared.
   if (authorityMatches.length > 0) return !authorityMatches.includes(true);
-  return !storedMembers.some(({ name }) => name !== '' && hostMembers.some((member) => member.name === name));
+  return !snapshotMembers.some(
+    ({ name }) => name !== '' && hostMembers.some((member) => member.name === name),
+  );
 }
 
 /**
@@ -61,12 +65,12 @@ export function requireConsentToOtherCluster(
   { summary }: OpenedSnapshot,
 ): string {
   const memberNames = summary.etcd.members.map(({ name }) => name).filter((name) => name !== '');
-  const finding =
+  const otherClusterWarning =
     `this is probably another cluster's backup: snapshot ${summary.id} of ${summary.cluster}` +
     `${memberNames.length === 0 ? '' : ` (members ${memberNames.join(', ')})`} shares no member, certificate authority or data with ${isLocal ? 'this host' : 'these hosts'}`;
-  if (options.otherCluster === true) return finding;
-  if (options.dryRun === true) return `${finding}. It is restored only with --other-cluster`;
-  throw new RecoverError('recover.other-cluster', finding, {
+  if (options.otherCluster === true) return otherClusterWarning;
+  if (options.dryRun === true) return `${otherClusterWarning}. It is restored only with --other-cluster`;
+  throw new RecoverError('recover.other-cluster', otherClusterWarning, {
     advice: `Nothing was changed. Check --cluster, --store and the hosts. If you do mean ${summary.cluster}, add --other-cluster.`,
   });
 }

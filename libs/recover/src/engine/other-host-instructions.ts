@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { shellCommand, suggestCommand } from '@etcd-kloset/errors';
+import { formatShellCommand, suggestCommand } from '@etcd-kloset/errors';
 import { type KnownMember, parseInitialCluster } from '@etcd-kloset/restore';
 import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
@@ -156,17 +156,18 @@ export function listStepsForOtherHosts(
   waitingMembers: readonly string[],
   journal: Journal,
 ): string[] {
-  const { storeWords, isServing, replacedFiles } = journal;
+  const { storeWords: storeArguments, isServing, replacedFiles } = journal;
   const { snapshot, cluster } = parseJournalPlan(journal);
   const names = waitingMembers.join(' and ');
-  const choices = {
+  const repeatedOptions = {
     restoreManifests: replacedFiles && true,
     otherCluster: journal.choices.isOtherCluster || undefined,
   };
-  const appendStoreArguments = (command: string): string => `${command} ${shellCommand(storeWords)}`;
+  const appendStoreArguments = (command: string): string =>
+    `${command} ${formatShellCommand(storeArguments)}`;
   const followPlanCommand = suggestCommand('recover', [], {
     recoveryPlan: path.basename(planFile),
-    ...choices,
+    ...repeatedOptions,
   });
   const dropOtherMembersCommand = suggestCommand('recover', [snapshot], { dropOtherMembers: true, cluster });
   return [

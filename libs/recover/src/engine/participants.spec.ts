@@ -1,6 +1,6 @@
 import { type HostOperations } from '../host/host-operations.ts';
 import { type Journal } from '../host/journal.ts';
-import { type Participant, startEtcdInTurn } from './participants.ts';
+import { type Participant, startMembersSequentially } from './participants.ts';
 import { type Session } from './session.ts';
 
 /** @returns the operations that three hosts were asked for, in order */
@@ -13,16 +13,16 @@ async function startMembers(silent?: string): Promise<string[]> {
         return Promise.resolve(name !== silent);
       },
     };
-    return { name, run: run as HostOperations, journal: {} as Journal, hasJournal: true };
+    return { name, operations: run as HostOperations, journal: {} as Journal, hasJournal: true };
   });
-  await startEtcdInTurn({} as Session, participants, ({ name, journal }) => {
+  await startMembersSequentially({} as Session, participants, ({ name, journal }) => {
     calls.push(`start ${name}`);
     return Promise.resolve(journal);
   });
   return calls;
 }
 
-describe('startEtcdInTurn', () => {
+describe('startMembersSequentially', () => {
   it('starts each member when the previous one answers its peers', async () => {
     expect(await startMembers()).toEqual([
       'start cp1',

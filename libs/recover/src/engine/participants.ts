@@ -6,7 +6,7 @@ import { type Session } from './session.ts';
 /** A host that takes part in a recovery or an undo. */
 export interface Participant {
   readonly name: string;
-  readonly run: HostOperations;
+  readonly operations: HostOperations;
   journal: Journal;
   /** Whether the host has the journal yet. Until then nothing on it refers to this recovery. */
   hasJournal: boolean;
@@ -37,7 +37,7 @@ const PEER_TIMEOUT_MS = 7000;
  * its peers for their hashes before it answers them, so members that start together wait out one timeout for each
  * peer. If a member takes longer than that timeout to start, the remaining ones start together.
  */
-export async function startEtcdInTurn(
+export async function startMembersSequentially(
   session: Session,
   participants: readonly Participant[],
   start: RunStep,
@@ -46,7 +46,7 @@ export async function startEtcdInTurn(
   for (let isAnswering = true; isAnswering && waitingParticipants.length > 1;) {
     const nextParticipant = waitingParticipants.shift()!;
     await runStepOnAll(session, [nextParticipant], start);
-    isAnswering = await nextParticipant.run.waitForPeerPort({
+    isAnswering = await nextParticipant.operations.waitForPeerPort({
       host: nextParticipant.journal.host,
       timeoutMs: PEER_TIMEOUT_MS,
     });
@@ -61,7 +61,7 @@ export function updateJournals(
   change: (journal: Journal) => Partial<Journal> = () => ({}),
 ): Promise<unknown> {
   return runOnAll(session, participants, async (participant) => {
-    participant.journal = await participant.run.writeJournal({
+    participant.journal = await participant.operations.writeJournal({
       ...participant.journal,
       ...change(participant.journal),
     });

@@ -3,14 +3,14 @@ import { type Session } from './session.ts';
 /** One step of a plan. All hosts finish it before any host begins the next. */
 export interface Phase {
   /** The description in the plan, as an imperative: `stop etcd`. */
-  readonly what: string;
-  readonly act: () => Promise<unknown>;
+  readonly description: string;
+  readonly execute: () => Promise<unknown>;
 }
 
-export function formatPhases({ isLocal }: Session, phases: readonly Pick<Phase, 'what'>[]): string {
+export function formatPhases({ isLocal }: Session, phases: readonly Pick<Phase, 'description'>[]): string {
   return formatNumberedList(
     `What will be done${isLocal ? ' on this host' : ''}:`,
-    phases.map(({ what }) => what),
+    phases.map(({ description }) => description),
   );
 }
 
@@ -19,10 +19,10 @@ export function formatNumberedList(heading: string, items: readonly string[]): s
 }
 
 export async function runPhases({ report, signal }: Session, phases: readonly Phase[]): Promise<void> {
-  for (const [index, { what: description, act }] of phases.entries()) {
+  for (const [index, { description, execute }] of phases.entries()) {
     signal.throwIfAborted();
     report.note(`step ${index + 1} of ${phases.length}: ${description}`);
-    await act();
+    await execute();
   }
 }
 
@@ -40,13 +40,13 @@ export class PlanOnly extends Error {
 /**
  * Shows a plan and asks for confirmation.
  *
- * @param document the plan's fields for `--json`
+ * @param jsonOutput the plan's fields for `--json`
  * @throws PlanOnly with `--dry-run`, and with `--ssh --json` unless `--yes` is given; KlosetError `recover.not-agreed`
  */
-export async function confirmPlan(session: Session, text: string, document: object = {}): Promise<void> {
+export async function confirmPlan(session: Session, text: string, jsonOutput: object = {}): Promise<void> {
   const { options, report, isLocal } = session;
   const isJsonPlanRequest = !isLocal && options.json === true && options.yes !== true;
   if (options.dryRun !== true && !isJsonPlanRequest) return session.confirm(text);
   report.explain(text);
-  throw new PlanOnly({ ...document, plan: text });
+  throw new PlanOnly({ ...jsonOutput, plan: text });
 }

@@ -42,7 +42,7 @@ import {
   suggestRecoverCommandForPoint,
 } from './commands.ts';
 import { type Hosts, requireConsentToExcludeHosts } from './hosts.ts';
-import { chooseNewestHost, formatHosts, inspectMembers, type MemberHost } from './inspect-members.ts';
+import { chooseHostWithNewestData, formatHosts, inspectMembers, type MemberHost } from './inspect-members.ts';
 import { isBackupOfAnotherCluster, requireConsentToOtherCluster } from './other-cluster.ts';
 import { type Participant } from './participants.ts';
 import { planRestoreToolInstallation } from './provide-tools.ts';
@@ -57,31 +57,31 @@ export interface RequestedSource {
   readonly point: OpenedPoint | undefined;
   /** The snapshot of `point`. With `--from-member` it is only compared with the members, and may not exist. */
   readonly snapshot: OpenedSnapshot | undefined;
-  readonly attached: AttachedFiles;
+  readonly attachedFiles: AttachedFiles;
   /** The plan of `--recovery-plan`. */
   readonly givenPlan: RecoveryPlan | undefined;
 }
 
 export async function planRecovery(
   session: Session,
-  connected: Hosts,
+  connectedHosts: Hosts,
   request: RequestedSource,
 ): Promise<Recovery> {
   const { report, isLocal } = session;
-  const { snapshot, attached, givenPlan } = request;
-  const { unreachable } = connected;
-  const hosts = await inspectMembers(session, connected.hosts, snapshot, attached);
+  const { snapshot, attachedFiles, givenPlan } = request;
+  const { unreachable } = connectedHosts;
+  const hosts = await inspectMembers(session, connectedHosts.hosts, snapshot, attachedFiles);
   const isOtherCluster =
-    snapshot !== undefined && (await isBackupOfAnotherCluster(session, hosts, snapshot, attached));
+    snapshot !== undefined && (await isBackupOfAnotherCluster(session, hosts, snapshot, attachedFiles));
   // Another cluster's snapshot says nothing about the members or the lost data of the cluster that is being recovered.
   const sameClusterSnapshot = isOtherCluster ? undefined : snapshot;
-  const hostWithNewestData = chooseNewestHost(hosts, sameClusterSnapshot?.summary);
+  const hostWithNewestData = chooseHostWithNewestData(hosts, sameClusterSnapshot?.summary);
   report.explain(formatHosts(session, hosts, snapshot?.summary, isOtherCluster));
-  listHostRemarks(session, connected, hostWithNewestData).forEach(report.explain);
+  listHostRemarks(session, connectedHosts, hostWithNewestData).forEach(report.explain);
   const otherClusterWarnings = isOtherCluster ? [requireConsentToOtherCluster(session, snapshot)] : [];
 
   const bumpChoices = collectRevisionBumpInputs(session, hosts, givenPlan);
-  const assessedRestorePoint =
+  const candidateRestorePlan =
     request.point && (await planRestoreForRecovery(session, request.point, bumpChoices));
   const oldMembersByHost = await Promise.all(
     hosts.map(({ state, journal }) => findOldMembers(state, sameClusterSnapshot, journal)),
@@ -93,39 +93,39 @@ export async function planRecovery(
   const source = await chooseSource(
     session,
     hostWithNewestData,
-    assessedRestorePoint,
+    candidateRestorePlan,
     sameClusterSnapshot,
     oldMembers,
   );
-  const point = source === 'snapshot' ? assessedRestorePoint : undefined;
+  const restorePlan = source === 'snapshot' ? candidateRestorePlan : undefined;
 
   const choices = {
-    ...collectPlanChoices(session, snapshot, point),
-    highestRevision: assessedRestorePoint?.highestRevision ?? bumpChoices.seenRevision ?? 0,
+    ...collectPlanChoices(session, snapshot, restorePlan),
+    highestRevision: candidateRestorePlan?.highestRevision ?? bumpChoices.seenRevision ?? 0,
     isOtherCluster,
   };
   const members = givenPlan?.members ?? chooseMembers(session, hosts, source, oldMembers, choices);
   if (isLocal) requireMemberInPlan(members, hostWithNewestData.member, report.warn);
-  const plan =
+  const recoveryPlan =
     givenPlan ??
-    (point &&
+    (restorePlan &&
       createRecoveryPlan(
-        { summary: point.snapshot.summary, bumpRevision: point.bumpRevision },
+        { summary: restorePlan.snapshot.summary, bumpRevision: restorePlan.bumpRevision },
         hostWithNewestData.member.name,
         choices,
         members,
       ));
   const versionFindings =
-    point &&
+    restorePlan &&
     (await compareKubernetesVersions(
       session,
       hosts,
-      point.snapshot,
-      attached,
-      suggestRecoverCommandForPoint(session, point, { restoreManifests: true }),
+      restorePlan.snapshot,
+      attachedFiles,
+      suggestRecoverCommandForPoint(session, restorePlan, { restoreManifests: true }),
     ));
   const isDataLost = hasLostData(hostWithNewestData.state, sameClusterSnapshot?.summary);
-  const participants = await checkHostsAndCreateParticipants(session, hosts, point, attached, {
+  const participants = await checkHostsAndCreateParticipants(session, hosts, restorePlan, attachedFiles, {
     ...createSharedJournalFields({
       way: source,
       choices,
@@ -134,7 +134,7 @@ export async function planRecovery(
       // The store's address can contain credentials, so other machines do not get it.
       storeWords: isLocal ? listStoreCliArguments(session) : [],
     }),
-    ...(plan && { plan: serializePlan(plan) }),
+    ...(recoveryPlan && { plan: serializePlan(recoveryPlan) }),
     nextSteps: [
       ...(versionFindings?.next ?? []),
       ...(isDataLost ? [describeHowToResumeRetention(session, choices.cluster)] : []),
@@ -145,19 +145,19 @@ export async function planRecovery(
   return {
     participants,
     unreachable,
-    attached,
-    point,
+    attachedFiles,
+    point: restorePlan,
     isResumed: false,
-    lastMembers: oldMembers.last,
+    lastMembers: oldMembers.latestMembership,
     warnings: [
-      ...(point?.warnings ?? listMemberAlarmAndAuthWarnings(hostWithNewestData.state)),
+      ...(restorePlan?.warnings ?? listMemberAlarmAndAuthWarnings(hostWithNewestData.state)),
       ...(versionFindings?.warnings ?? []),
       ...otherClusterWarnings,
     ],
     lines: [
-      point === undefined
+      restorePlan === undefined
         ? `The data of ${hostWithNewestData.member.name}: ${describeRecoveryFromMember(hostWithNewestData.state, isDataLost)}`
-        : `Restore point: ${describeRestorePointAndLoss(hostWithNewestData.state, point)}`,
+        : `Restore point: ${describeRestorePointAndLoss(hostWithNewestData.state, restorePlan)}`,
       ...(versionFindings?.lines ?? []),
     ],
   };
@@ -204,18 +204,18 @@ function chooseSource(
   { state, member }: MemberHost,
   point: RestorePlan | undefined,
   snapshot: OpenedSnapshot | undefined,
-  { last }: OldMembers,
+  { latestMembership }: OldMembers,
 ): Promise<RecoverySource> {
   const { options, report, ask, isLocal } = session;
   if (options.recoveryPlan !== undefined) return Promise.resolve('snapshot');
   const isPointNamed = (options.reference ?? options.revision ?? options.time) !== undefined;
   const respondingMembers =
     state.cluster?.members.flatMap(({ name, status }) => (status === undefined ? [] : [name])) ?? [];
-  const silentMembers = last
+  const silentMembers = latestMembership
     .filter(({ learner, name }) => !learner && ![...respondingMembers, member.name, ''].includes(name))
     .map(({ name }) => name);
   return chooseRecoverySource({
-    requested: point === undefined ? 'member' : isPointNamed ? 'snapshot' : undefined,
+    requestedSource: point === undefined ? 'member' : isPointNamed ? 'snapshot' : undefined,
     state,
     point,
     summary: snapshot?.summary,
@@ -259,12 +259,12 @@ function chooseMembers(
   session: Session,
   hosts: readonly MemberHost[],
   source: RecoverySource,
-  { inDatabase, last }: OldMembers,
+  { inDatabase, latestMembership }: OldMembers,
   choices: PlanChoices,
 ): InitialCluster {
   if (!session.isLocal) return buildInitialClusterFromHosts(hosts);
   return chooseNewMembers(
-    source === 'member' ? [inDatabase, last] : [last, inDatabase],
+    source === 'member' ? [inDatabase, latestMembership] : [latestMembership, inDatabase],
     hosts[0]!.member,
     choices,
   );
@@ -290,7 +290,7 @@ async function checkHostsAndCreateParticipants(
   const memberBytes = hosts.map(({ state: { data } }) => (typeof data === 'string' ? 0 : data.bytes));
   const bytes =
     point === undefined ? Math.max(...memberBytes) : estimateRestoredDatabaseBytes(point.snapshot.summary);
-  await runOnAll(session, hosts, ({ run, member }) => run.requireSpace({ member, bytes }));
+  await runOnAll(session, hosts, ({ operations, member }) => operations.requireSpace({ member, bytes }));
   const version = point?.snapshot.summary.etcd.version ?? hosts[0]!.member.version;
   const installers = await planRestoreToolInstallation(
     session,
@@ -298,7 +298,7 @@ async function checkHostsAndCreateParticipants(
     version,
     point && (await createToolVersionCheck(point.snapshot)),
   );
-  return runOnAll(session, hosts, async ({ name, run, member, newHost }, at): Promise<Participant> => {
+  return runOnAll(session, hosts, async ({ name, operations, member, newHost }, at): Promise<Participant> => {
     const replacesManifests = sharedFields.choices.restoresManifests === true && newHost === undefined;
     const hostFields = replacesManifests ? await planReplacedFiles(member, attachedFiles) : { host: member };
     // The programs get their paths when they are installed, which is before the journal is first written.
@@ -308,7 +308,7 @@ async function checkHostsAndCreateParticipants(
       ...(newHost && { newHost }),
       tools: { restore: '', etcd: undefined },
     };
-    return { name, run, journal, hasJournal: false, installTools: installers[at] };
+    return { name, operations, journal, hasJournal: false, installTools: installers[at] };
   });
 }
 
@@ -320,15 +320,15 @@ async function createToolVersionCheck(snapshot: OpenedSnapshot): Promise<(tool: 
 
 async function requireAllHostsOrConsent(
   session: Session,
-  first: Participant,
-  { all, last }: OldMembers,
+  firstParticipant: Participant,
+  { all, latestMembership }: OldMembers,
   members: InitialCluster,
   unreachable: Hosts['unreachable'],
 ): Promise<void> {
   const listExcluded = (oldMembers: readonly KnownMember[]) =>
-    listExcludedMembers(oldMembers, members, first.journal.host);
-  await requireExcludedMembersStopped(first, listExcluded(all), unreachable);
-  const missingVoters = listExcluded(last.filter(({ learner }) => !learner))
+    listExcludedMembers(oldMembers, members, firstParticipant.journal.host);
+  await requireExcludedMembersStopped(firstParticipant, listExcluded(all), unreachable);
+  const missingVoters = listExcluded(latestMembership.filter(({ learner }) => !learner))
     .map(formatMemberName)
     .sort();
   requireConsentToExcludeHosts(

@@ -45,7 +45,9 @@ export interface Undo {
 
 /** @throws RecoverError `recover.nothing-there`, `recover.still-runs` */
 export async function planUndo(session: Session, participants: readonly Participant[]): Promise<Undo> {
-  const oldData = await runOnAll(session, participants, ({ run, journal }) => run.readOldData(journal));
+  const oldData = await runOnAll(session, participants, ({ operations, journal }) =>
+    operations.readOldData(journal),
+  );
   const sourceIndex = findNewestCopyableOldDataIndex(participants, oldData);
   const oldRevisions = oldData.flatMap((data) => data?.revision ?? []);
   const oldRevision = oldRevisions.length === 0 ? undefined : Math.max(...oldRevisions);
@@ -53,18 +55,26 @@ export async function planUndo(session: Session, participants: readonly Particip
     ['undoing', 'undone'].includes(journal.state),
   )?.journal;
   if (interruptedJournal !== undefined) {
-    const { undoPlan, servedRevision = 0, undone = [] } = interruptedJournal;
+    const { undoPlan, servedRevision = 0, undone: completedUndoSteps = [] } = interruptedJournal;
     // The old data may still have to be copied, because earlier releases recorded the undo in the journal before making the copy.
-    const source = undoPlan !== undefined && !undone.includes('bump') ? participants[sourceIndex] : undefined;
-    return { undoPlan, servedRevision, source, oldRevision, discardedRevisions: undefined, laterMembers: [] };
+    const oldDataHost =
+      undoPlan !== undefined && !completedUndoSteps.includes('bump') ? participants[sourceIndex] : undefined;
+    return {
+      undoPlan,
+      servedRevision,
+      source: oldDataHost,
+      oldRevision,
+      discardedRevisions: undefined,
+      laterMembers: [],
+    };
   }
   const hostsWithRecoveredData = participants.filter(({ journal }) => mayHaveServedRecoveredData(journal));
-  const states = await runOnAll(session, hostsWithRecoveredData, ({ run, journal }) =>
-    run.inspectMember({ member: journal.host }),
+  const memberStates = await runOnAll(session, hostsWithRecoveredData, ({ operations, journal }) =>
+    operations.inspectMember({ member: journal.host }),
   );
   const journal = chooseRepresentativeJournal(participants);
-  if (!session.isLocal) requireNoMemberJoinedLater(journal, states);
-  const liveRevision = Math.max(0, ...states.map(findHighestMemberRevision));
+  if (!session.isLocal) requireNoMemberJoinedLater(journal, memberStates);
+  const liveRevision = Math.max(0, ...memberStates.map(findHighestMemberRevision));
   const servedRevision = Math.max(
     liveRevision,
     ...participants.map((participant) => findHighestRevisionInJournal(participant.journal)),
@@ -76,9 +86,10 @@ export async function planUndo(session: Session, participants: readonly Particip
     recoveredMemberNames,
     session.options.bumpRevision,
   );
-  const { host, before = [] } = journal;
+  const { host, before: earlierMemberNames = [] } = journal;
   const runningNames =
-    states[0]?.cluster?.members.filter(({ status }) => status !== undefined).map(({ name }) => name) ?? [];
+    memberStates[0]?.cluster?.members.filter(({ status }) => status !== undefined).map(({ name }) => name) ??
+    [];
   return {
     undoPlan,
     servedRevision,
@@ -89,7 +100,7 @@ export async function planUndo(session: Session, participants: readonly Particip
         ? 0
         : countRevisionsSinceRecovery(hostsWithRecoveredData[0]!.journal, liveRevision),
     laterMembers: session.isLocal
-      ? runningNames.filter((name) => name !== host.name && !before.includes(name))
+      ? runningNames.filter((name) => name !== host.name && !earlierMemberNames.includes(name))
       : [],
   };
 }

@@ -12,7 +12,7 @@ import { receiveFile, sendFile } from '../ssh/transfer.ts';
 import { type Host } from './hosts.ts';
 import { type Session } from './session.ts';
 
-type Target = Pick<Host, 'name' | 'run'> & { readonly member: RecoverableMember };
+type Target = Pick<Host, 'name' | 'operations'> & { readonly member: RecoverableMember };
 
 /** A program that could restore the snapshot on a host. */
 interface Candidate {
@@ -39,13 +39,17 @@ export async function planRestoreToolInstallation(
 ): Promise<(() => Promise<ChosenTools>)[]> {
   const { options, isLocal, signal } = session;
   const hosts = await runOnAll(session, targets, async (target) => {
-    const { restore, etcd, inImage } = await target.run.findTools({ member: target.member, version });
-    const mayUseHostTool = restore !== undefined && options.etcdutl === undefined;
+    const {
+      restore: restoreToolPath,
+      etcd: etcdPath,
+      inImage,
+    } = await target.operations.findTools({ member: target.member, version });
+    const mayUseHostTool = restoreToolPath !== undefined && options.etcdutl === undefined;
     return {
       ...target,
-      etcd,
+      etcd: etcdPath,
       inImage,
-      tool: mayUseHostTool ? await target.run.identifyTool(restore) : undefined,
+      tool: mayUseHostTool ? await target.operations.identifyTool(restoreToolPath) : undefined,
     };
   });
   const matchesVersion = (tool: RestoreTool | undefined): boolean => isSameMinor(tool?.version, version);
@@ -61,18 +65,21 @@ export async function planRestoreToolInstallation(
     const toLocalCandidate = (file: string, tool: RestoreTool | undefined): Candidate => ({
       tool,
       install: () =>
-        isLocal ? host.run.keepTool(file) : uploadTool(host, path.basename(file), createReadStream(file)),
+        isLocal
+          ? host.operations.keepTool(file)
+          : uploadTool(host, path.basename(file), createReadStream(file)),
     });
     if (givenFile !== undefined) return [toLocalCandidate(givenFile, givenTool)];
     const { tool } = host;
-    const ownCandidates = tool === undefined ? [] : [{ tool, install: () => host.run.keepTool(tool.path) }];
+    const ownCandidates =
+      tool === undefined ? [] : [{ tool, install: () => host.operations.keepTool(tool.path) }];
     if (matchesVersion(tool)) return ownCandidates;
     if (hostWithMatchingTool?.tool !== undefined) {
       const { program, path: file } = hostWithMatchingTool.tool;
       return [
         {
           tool: hostWithMatchingTool.tool,
-          install: () => uploadTool(host, program, receiveFile(hostWithMatchingTool.run, file)),
+          install: () => uploadTool(host, program, receiveFile(hostWithMatchingTool.operations, file)),
         },
         ...ownCandidates,
       ];
@@ -91,7 +98,7 @@ export async function planRestoreToolInstallation(
     return async () => {
       const tool = await installFirstWorkingTool(session, host, candidates);
       requireCompatible(tool);
-      return { restore: tool.path, etcd: host.etcd && (await host.run.keepTool(host.etcd)) };
+      return { restore: tool.path, etcd: host.etcd && (await host.operations.keepTool(host.etcd)) };
     };
   });
 }
@@ -102,7 +109,7 @@ async function installFirstWorkingTool(
   [first, ...otherCandidates]: readonly Candidate[],
 ): Promise<RestoreTool> {
   try {
-    return await target.run.identifyTool(await first!.install());
+    return await target.operations.identifyTool(await first!.install());
   } catch (error) {
     // A program from another machine may be built for another platform.
     if (otherCandidates.length === 0 || !isKlosetError(error) || !error.code.startsWith('restore.'))
@@ -117,16 +124,16 @@ function noToolError(
   hosts: readonly { readonly name: string; readonly inImage: EtcdTool | undefined }[],
   version: string | undefined,
 ): RecoverError {
-  const inImage = isLocal ? hosts[0]!.inImage : undefined;
+  const toolInImage = isLocal ? hosts[0]!.inImage : undefined;
   const locationPhrase = isLocal ? ', and none on PATH' : ', neither on a host nor on this machine';
   return new RecoverError(
     'recover.no-tool',
     `found no etcdutl for ${formatNameList(hosts.map(({ name }) => name))}${locationPhrase}`,
     {
       advice:
-        inImage === undefined
+        toolInImage === undefined
           ? `Download the Linux release of etcd${version === undefined ? '' : ` ${version}`} to this machine, and give its etcdutl with --etcdutl FILE.`
-          : `An image on this host contains ${inImage.program} ${inImage.version ?? ''}. If you trust that image, add --etcdutl ${inImage.path}`,
+          : `An image on this host contains ${toolInImage.program} ${toolInImage.version ?? ''}. If you trust that image, add --etcdutl ${toolInImage.path}`,
     },
   );
 }
@@ -139,12 +146,13 @@ export async function planEtcdBinaryInstallation(
   target: Target,
   donor: Target,
 ): Promise<() => Promise<string>> {
-  const findEtcdOnHost = async ({ run, member }: Target): Promise<string | undefined> =>
-    (await run.findTools({ member, version: member.version })).etcd;
+  const findEtcdOnHost = async ({ operations, member }: Target): Promise<string | undefined> =>
+    (await operations.findTools({ member, version: member.version })).etcd;
   const ownFile = await findEtcdOnHost(target);
-  if (ownFile !== undefined) return () => target.run.keepTool(ownFile);
+  if (ownFile !== undefined) return () => target.operations.keepTool(ownFile);
   const donorFile = await findEtcdOnHost(donor);
-  if (donorFile !== undefined) return () => uploadTool(target, 'etcd', receiveFile(donor.run, donorFile));
+  if (donorFile !== undefined)
+    return () => uploadTool(target, 'etcd', receiveFile(donor.operations, donorFile));
   throw new RecoverError('recover.no-tool', `found no etcd program on ${target.name} or ${donor.name}`, {
     advice: `Nothing was changed. Copy the etcd of the cluster's version to /usr/local/bin on ${target.name}.`,
   });
@@ -158,9 +166,13 @@ async function requireLocalProgram(name: string): Promise<string> {
   });
 }
 
-async function uploadTool({ run }: Target, name: string, bytes: AsyncIterable<Uint8Array>): Promise<string> {
+async function uploadTool(
+  { operations }: Target,
+  name: string,
+  bytes: AsyncIterable<Uint8Array>,
+): Promise<string> {
   // The name has a prefix, so that an upload for the wrong platform cannot replace a working program.
-  const file = await run.placeTool(`uploaded-${name}`);
-  await sendFile(bytes, [{ host: run, file }], { mode: 0o700 });
+  const file = await operations.placeTool(`uploaded-${name}`);
+  await sendFile(bytes, [{ host: operations, file }], { mode: 0o700 });
   return file;
 }

@@ -22,13 +22,20 @@ const REPLACE_MEMBER_ADVICE =
  * Rejects a plan with which this host has already started etcd. A member cannot be restored into the same
  * cluster twice: the others expect the raft log that it had, and it panics without that log.
  *
- * @param last the journal of this host's previous recovery
+ * @param lastJournal the journal of this host's previous recovery
  * @throws RecoverError `recover.nothing-there`
  */
-export function requirePlanNotYetUsed({ token, madeOn }: RecoveryPlan, last: Journal | undefined): void {
-  if (last?.plan === undefined || parseJournalPlan(last).token !== token || !last.done.includes('start'))
+export function requirePlanNotYetUsed(
+  { token, madeOn: planCreatorName }: RecoveryPlan,
+  lastJournal: Journal | undefined,
+): void {
+  if (
+    lastJournal?.plan === undefined ||
+    parseJournalPlan(lastJournal).token !== token ||
+    !lastJournal.done.includes('start')
+  )
     return;
-  if (last.state === 'done') {
+  if (lastJournal.state === 'done') {
     throw new RecoverError('recover.nothing-there', 'this host was already recovered with this plan', {
       advice: `If etcd is not running, read its log. If its data is lost again, ${REPLACE_MEMBER_ADVICE}\nTo undo the recovery: ${PROGRAM} recover --undo`,
     });
@@ -39,7 +46,7 @@ export function requirePlanNotYetUsed({ token, madeOn }: RecoveryPlan, last: Jou
     {
       advice:
         `If that cluster is serving, ${REPLACE_MEMBER_ADVICE}\n` +
-        `If the recovery was undone on every host, start again on ${madeOn} without a plan.`,
+        `If the recovery was undone on every host, start again on ${planCreatorName} without a plan.`,
     },
   );
 }

@@ -54,7 +54,7 @@ export async function recover(request: RecoverRequest): Promise<0 | 1> {
     report.answer({ dryRun: true, ...error.plan }, () => 'This was a dry run. No etcd was changed.');
     return 0;
   } finally {
-    session.waits.stop();
+    session.waitNotices.stop();
   }
 }
 
@@ -90,7 +90,7 @@ async function beginRecovery(session: Session, connected: Hosts): Promise<0 | 1>
   const source = await openRecoverySource(session, firstHost.journal);
   const needsSetUp = session.isLocal && firstHost.member === undefined;
   const hosts = needsSetUp
-    ? [await setUpReplacementHost(session, firstHost, source.snapshot, source.attached)]
+    ? [await setUpReplacementHost(session, firstHost, source.snapshot, source.attachedFiles)]
     : connected.hosts;
   const distributionHost = hosts.find(hasDistributionRestoreCommand);
   if (distributionHost !== undefined) return prepareDistributionRestore(session, distributionHost, source);
@@ -104,7 +104,7 @@ async function openRecoverySource(session: Session, previous?: Journal): Promise
     return {
       point: undefined,
       snapshot,
-      attached: new AttachedFiles(session, snapshot),
+      attachedFiles: new AttachedFiles(session, snapshot),
       givenPlan: undefined,
     };
   }
@@ -113,5 +113,10 @@ async function openRecoverySource(session: Session, previous?: Journal): Promise
   const point = await (givenPlan === undefined
     ? openRestorePoint(session, { ...options, time })
     : openRestorePointOfPlan(session, givenPlan));
-  return { point, snapshot: point.snapshot, attached: new AttachedFiles(session, point.snapshot), givenPlan };
+  return {
+    point,
+    snapshot: point.snapshot,
+    attachedFiles: new AttachedFiles(session, point.snapshot),
+    givenPlan,
+  };
 }

@@ -13,7 +13,7 @@ import {
   type Participant,
   type RunStep,
   runStepOnAll,
-  startEtcdInTurn,
+  startMembersSequentially,
   updateJournals,
 } from './participants.ts';
 import { type Phase } from './phases.ts';
@@ -25,7 +25,7 @@ import { readReplacementFileContents } from './upgrade-rollback.ts';
 export interface Recovery {
   readonly participants: readonly Participant[];
   readonly unreachable: readonly UnreachableHost[];
-  readonly attached: AttachedFiles;
+  readonly attachedFiles: AttachedFiles;
   /**
    * The restore point. Undefined until `--from-member` has stored the member's data as a snapshot, and once every host
    * has its data and files.
@@ -40,88 +40,91 @@ export interface Recovery {
 }
 
 /** The steps that need the store, a program or disk space come before the old data is moved. */
-export function listRecoveryPhases(session: Session, { participants, attached, point }: Recovery): Phase[] {
+export function listRecoveryPhases(
+  session: Session,
+  { participants, attachedFiles, point }: Recovery,
+): Phase[] {
   const firstParticipant = participants[0]!;
   const { way: recoveryMethod, host, id, choices } = firstParticipant.journal;
   const controlPlaneHosts = participants.filter(({ journal }) => hasControlPlanePods(journal.host));
   const hostsSuffix = formatAllHostsSuffix(session);
   const createStepRunner =
     (step: RecoveryStep): RunStep =>
-    ({ run, journal }) =>
-      run.runRecoveryStep({ journal, step, isHostByHost: session.isLocal });
+    ({ operations, journal }) =>
+      operations.runRecoveryStep({ journal, step, isHostByHost: session.isLocal });
   const runStep = (step: RecoveryStep): Promise<unknown> =>
     runStepOnAll(session, participants, createStepRunner(step));
   const stopDescription = `stop etcd${controlPlaneHosts.length > 0 ? ' and the control plane' : ''}${hostsSuffix}`;
 
   const saveMemberDataPhases: Phase[] = [
     {
-      what: stopDescription,
-      act: async () => {
+      description: stopDescription,
+      execute: async () => {
         await installTools(session, participants);
         await updateJournals(session, participants);
         await runStep('stop for saving');
       },
     },
     {
-      what: 'store the newest data of a member as a snapshot',
-      act: () => saveNewestMemberDataAsSnapshot(session, participants),
+      description: 'store the newest data of a member as a snapshot',
+      execute: () => saveNewestMemberDataAsSnapshot(session, participants),
     },
   ];
   const startControlPlanePhase: Phase = {
-    what: `start the control plane${hostsSuffix}`,
-    act: async () => {
+    description: `start the control plane${hostsSuffix}`,
+    execute: async () => {
       const { members, revision, bumpRevision } = parseJournalPlan(firstParticipant.journal);
       // Delete stale leases only if this run recovers all members. Otherwise the control plane may still run on hosts
       // that are not yet recovered.
       if (members.size === participants.length) {
-        const { run, journal } = controlPlaneHosts[0]!;
-        await run.deleteStaleLeases({ host: journal.host, revision: revision + bumpRevision });
+        const { operations, journal } = controlPlaneHosts[0]!;
+        await operations.deleteStaleLeases({ host: journal.host, revision: revision + bumpRevision });
       }
       await runStepOnAll(session, controlPlaneHosts, createStepRunner('clients'));
-      await runOnAll(session, participants, ({ run, journal }) => run.finishNewNode(journal));
+      await runOnAll(session, participants, ({ operations, journal }) => operations.finishNewNode(journal));
     },
   };
   return [
     ...(recoveryMethod === 'member' ? saveMemberDataPhases : []),
     {
-      what: `restore the snapshot${hostsSuffix}, beside the old data`,
-      act: async () => {
+      description: `restore the snapshot${hostsSuffix}, beside the old data`,
+      execute: async () => {
         await installTools(session, participants);
         await restoreSnapshotOnHosts(session, participants, point?.snapshot);
       },
     },
     {
-      what: 'restore the attached files that are missing, if any',
-      act: () =>
+      description: 'restore the attached files that are missing, if any',
+      execute: () =>
         runStepOnAll(session, participants, async (participant) => {
-          const { run, journal } = participant;
+          const { operations, journal } = participant;
           if (journal.done.includes('files')) return journal;
-          const { missing: missingFiles } = await attached.compare(participant, journal);
-          return run.putFiles({
+          const { missing: missingFiles } = await attachedFiles.compareWithHost(participant, journal);
+          return operations.putFiles({
             journal,
             attached: missingFiles,
-            replacements: await readReplacementFileContents(journal, attached),
+            replacements: await readReplacementFileContents(journal, attachedFiles),
           });
         }),
     },
     {
-      what:
+      description:
         recoveryMethod === 'member' ? `make sure that etcd is still stopped${hostsSuffix}` : stopDescription,
-      act: () => runStep('stop'),
+      execute: () => runStep('stop'),
     },
     {
-      what: `move the old data to ${host.dataDir}/${getRecoveryFolderNames(id).before}; nothing is deleted`,
-      act: () => runStep('aside'),
+      description: `move the old data to ${host.dataDir}/${getRecoveryFolderNames(id).before}; nothing is deleted`,
+      execute: () => runStep('aside'),
     },
     {
-      what: `move the restored data${choices.restoresManifests === true ? " and the backup's manifests" : ''} into place`,
-      act: () => runStep('place'),
+      description: `move the restored data${choices.restoresManifests === true ? " and the backup's manifests" : ''} into place`,
+      execute: () => runStep('place'),
     },
     {
-      what: `start etcd${hostsSuffix}`,
-      act: () => startEtcdInTurn(session, participants, createStepRunner('start')),
+      description: `start etcd${hostsSuffix}`,
+      execute: () => startMembersSequentially(session, participants, createStepRunner('start')),
     },
-    { what: 'wait for etcd, and compare its hash with the snapshot', act: () => runStep('check') },
+    { description: 'wait for etcd, and compare its hash with the snapshot', execute: () => runStep('check') },
     ...(controlPlaneHosts.length > 0 ? [startControlPlanePhase] : []),
   ];
 }

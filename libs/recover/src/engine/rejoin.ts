@@ -35,27 +35,31 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
   if (unreachable.length > 0) throw unreachableError(unreachable);
   const inspectedHosts = await runOnAll(session, hosts, async (host): Promise<MemberHost> => {
     if (host.member === undefined) throw noMemberError(host);
-    return { ...host, member: host.member, state: await host.run.inspectMember({ member: host.member }) };
+    return {
+      ...host,
+      member: host.member,
+      state: await host.operations.inspectMember({ member: host.member }),
+    };
   });
-  const members = inspectedHosts.filter(({ name }) => !options.rejoin.includes(name));
-  const servingHost = requireHostWithQuorum(members);
+  const clusterHosts = inspectedHosts.filter(({ name }) => !options.rejoin.includes(name));
+  const servingHost = requireHostWithQuorum(clusterHosts);
   const cluster = servingHost.state.cluster!;
   const returningHosts: ReturningHost[] = [];
-  for (const host of inspectedHosts.filter((host) => !members.includes(host))) {
+  for (const host of inspectedHosts.filter((host) => !clusterHosts.includes(host))) {
     const existingMember = cluster.members.find((member) => isSameMember(member, host.member));
     if (host.joinState === undefined && existingMember?.status !== undefined && !existingMember.learner) {
       report.explain(`${host.name} is already a member of this cluster.`);
       continue;
     }
     requireNotRecoveredLater(host, servingHost);
-    await host.run.requireSpace({
+    await host.operations.requireSpace({
       member: host.member,
       bytes: typeof servingHost.state.data === 'string' ? 0 : servingHost.state.data.bytes,
     });
     const { clusterId } = cluster;
     const resumedState =
       host.joinState?.clusterId === clusterId && existingMember !== undefined ? host.joinState : undefined;
-    const join = resumedState ?? {
+    const initialJoinState = resumedState ?? {
       id: newRecoveryId(),
       host: host.member,
       etcd: '',
@@ -64,7 +68,7 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
     };
     returningHosts.push({
       ...host,
-      join,
+      join: initialJoinState,
       installEtcd:
         resumedState === undefined ? await planEtcdBinaryInstallation(host, servingHost) : undefined,
     });
@@ -72,10 +76,10 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
 
   const names = returningHosts.map(({ name }) => name);
   const phases = returningHosts.length === 0 ? [] : listRejoinPhases(session, servingHost, returningHosts);
-  const document = { clusterId: cluster.clusterId, rejoined: names };
+  const jsonOutput = { clusterId: cluster.clusterId, rejoined: names };
   const text = `${formatNameList(names)} will join the cluster of ${servingHost.name}. Their own etcd data will be moved aside.\n${formatPhases(session, phases)}`;
-  const plan = { ...document, steps: phases.map(({ what }) => what) };
-  if (phases.length > 0) await confirmPlan(session, text, plan);
+  const jsonPlan = { ...jsonOutput, steps: phases.map(({ description }) => description) };
+  if (phases.length > 0) await confirmPlan(session, text, jsonPlan);
   report.adviseOnFailure(
     () =>
       `The cluster of ${servingHost.name} was not stopped. The returning hosts may be stopped, and stay so until they have joined.\n` +
@@ -86,9 +90,9 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
   const presentMembers = [...cluster.members, ...inspectedHosts.map(({ member }) => member)];
   const checks = await verifyCluster(session, {
     hosts: [servingHost, ...inspectedHosts.filter((host) => host !== servingHost)].map(
-      ({ name, run, member }) => ({
+      ({ name, operations, member }) => ({
         name,
-        probes: run,
+        probes: operations,
         member,
       }),
     ),
@@ -103,7 +107,7 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
     `When you no longer need it, delete the old data on ${name}: ${member.dataDir}/${getRecoveryFolderNames(join.id).before}`,
   ]);
   // --json: with --rejoin
-  report.answer({ ...document, checks, next: followUpSteps }, () =>
+  report.answer({ ...jsonOutput, checks, next: followUpSteps }, () =>
     [
       ...(names.length === 0 ? [] : [`${formatNameList(names)} joined the cluster`, '']),
       formatChecks(checks),
@@ -123,32 +127,32 @@ function listRejoinPhases(
   returning: readonly ReturningHost[],
 ): Phase[] {
   const stopOldMembersPhase: Phase = {
-    what: `stop etcd and the control plane on ${formatNameList(returning.map(({ name }) => name))}, and move the old data aside`,
-    act: () =>
+    description: `stop etcd and the control plane on ${formatNameList(returning.map(({ name }) => name))}, and move the old data aside`,
+    execute: () =>
       runOnAll(session, returning, async (host) => {
-        const etcd = (await host.installEtcd?.()) ?? host.join.etcd;
-        host.join = await host.run.retireOldMember({ ...host.join, etcd });
+        const etcdPath = (await host.installEtcd?.()) ?? host.join.etcd;
+        host.join = await host.operations.retireOldMember({ ...host.join, etcd: etcdPath });
       }),
   };
   const joinPhases = returning.flatMap((host): Phase[] => {
     const membershipChange = { via: servingHost.member, member: host.member };
     return [
       {
-        what: `add ${host.name} as a learner, and wait until it has the data`,
-        act: async () => {
+        description: `add ${host.name} as a learner, and wait until it has the data`,
+        execute: async () => {
           if (host.join.stage === 'fetched') return;
-          host.join = await host.run.fetchAsLearner({
+          host.join = await host.operations.fetchAsLearner({
             state: host.join,
-            members: await servingHost.run.addLearner(membershipChange),
+            members: await servingHost.operations.addLearner(membershipChange),
           });
         },
       },
       {
-        what: `start etcd on ${host.name}, promote it to a voter, and start its control plane`,
-        act: async () => {
-          await host.run.startJoinedEtcd(host.join);
-          await servingHost.run.promoteLearner(membershipChange);
-          await host.run.finishJoin(host.join);
+        description: `start etcd on ${host.name}, promote it to a voter, and start its control plane`,
+        execute: async () => {
+          await host.operations.startJoinedEtcd(host.join);
+          await servingHost.operations.promoteLearner(membershipChange);
+          await host.operations.finishJoin(host.join);
         },
       },
     ];

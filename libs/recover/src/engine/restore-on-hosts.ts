@@ -70,17 +70,20 @@ export async function restoreDatabaseFileOnHosts(
   options: NewClusterOptions,
   write: (destinations: readonly Destination[]) => Promise<void>,
 ): Promise<void> {
-  const discardPreparedData = ({ run, journal }: Participant): Promise<void> =>
-    run.discardPrepared({ journal, kind: targetFolder });
+  const discardPreparedData = ({ operations, journal }: Participant): Promise<void> =>
+    operations.discardPrepared({ journal, kind: targetFolder });
   try {
     const destinations = await runOnAll(session, participants, async (participant) => {
       await discardPreparedData(participant);
-      return { host: participant.run, file: await participant.run.placeDatabase(participant.journal) };
+      return {
+        host: participant.operations,
+        file: await participant.operations.placeDatabase(participant.journal),
+      };
     });
     await write(destinations);
-    await runOnAll(session, participants, ({ run, journal }, at) =>
+    await runOnAll(session, participants, ({ operations, journal }, at) =>
       // Only a file from the store ends with a checksum. The old data of an undo is a copy of a member's database.
-      run.restoreDatabase({
+      operations.restoreDatabase({
         journal,
         source: { file: destinations[at]!.file, hasChecksum: targetFolder === 'ready' },
         into: targetFolder,
@@ -129,19 +132,19 @@ export async function saveNewestMemberDataAsSnapshot(
 ): Promise<void> {
   let plan = participants.find(({ journal }) => journal.plan !== undefined)?.journal.plan;
   if (plan === undefined) {
-    const { run, journal } = await findHostWithNewestData(session, participants);
+    const { operations, journal } = await findHostWithNewestData(session, participants);
     try {
-      const copy = await run.copyMember({ journal, data: 'current' });
+      const copy = await operations.copyMember({ journal, data: 'current' });
       // The store's key stays on this machine, so the database of another host comes here to be stored.
       plan = session.isLocal
         ? await importMemberCopyAndBuildPlan(session, journal, copy)
         : await withPlaintextFolder(async (folder) => {
             const file = path.join(folder, 'db');
-            await pipeline(receiveFile(run, copy.file), createWriteStream(file, { mode: 0o600 }));
+            await pipeline(receiveFile(operations, copy.file), createWriteStream(file, { mode: 0o600 }));
             return importMemberCopyAndBuildPlan(session, journal, { ...copy, file });
           });
     } finally {
-      await run.removeMemberCopy(journal).catch(() => undefined);
+      await operations.removeMemberCopy(journal).catch(() => undefined);
     }
   }
   const pendingParticipants = participants.filter(({ journal }) => !journal.done.includes('save'));
@@ -153,8 +156,8 @@ async function findHostWithNewestData(
   participants: readonly Participant[],
 ): Promise<Participant> {
   if (participants.length === 1) return participants[0]!;
-  const revisions = await runOnAll(session, participants, async ({ run, journal }) => {
-    const { data } = await run.inspectMember({ member: journal.host });
+  const revisions = await runOnAll(session, participants, async ({ operations, journal }) => {
+    const { data } = await operations.inspectMember({ member: journal.host });
     return typeof data === 'string' ? -1 : data.revision;
   });
   const highestRevision = Math.max(...revisions);

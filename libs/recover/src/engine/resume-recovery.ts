@@ -21,8 +21,8 @@ import { planReplacedFiles } from './upgrade-rollback.ts';
 
 /** Returns the hosts that have the journal of this recovery. */
 export function listHostsWithJournal(hosts: readonly Host[], { id }: Journal): Participant[] {
-  return hosts.flatMap(({ name, run, journal }) =>
-    journal?.id === id ? [{ name, run, journal, hasJournal: true }] : [],
+  return hosts.flatMap(({ name, operations, journal }) =>
+    journal?.id === id ? [{ name, operations, journal, hasJournal: true }] : [],
   );
 }
 
@@ -73,15 +73,15 @@ export async function rebuildInterruptedRecovery(
       { advice },
     );
 
-  const storeId = session.opened?.store.id ?? foundJournal.choices.store;
+  const storeId = session.openedStore?.store.id ?? foundJournal.choices.store;
   const isOtherStore = storeId !== foundJournal.choices.store;
   registerRecoveryFailureAdvice(session, hostsWithJournal, isOtherStore);
-  const difference = isOtherStore
+  const conflictDescription = isOtherStore
     ? `uses the store ${foundJournal.choices.store}, not ${storeId}`
     : await findOptionConflictWithJournal(session, interruptedJournal);
-  if (difference !== undefined)
+  if (conflictDescription !== undefined)
     throw cannotResumeError(
-      `this command asks for a different recovery. The interrupted one ${difference}`,
+      `this command asks for a different recovery. The interrupted one ${conflictDescription}`,
       'Finish or undo that recovery first.',
     );
   const conflictingHost = hosts.find(({ journal }) =>
@@ -113,7 +113,7 @@ export async function rebuildInterruptedRecovery(
       throw cannotResumeError(`${host.name} is not part of it`, `Remove ${host.name} from --ssh.`);
     const participant = {
       name: host.name,
-      run: host.run,
+      operations: host.operations,
       journal,
       hasJournal: hostWithJournal !== undefined,
     };
@@ -148,7 +148,7 @@ export async function rebuildInterruptedRecovery(
   return {
     participants,
     unreachable,
-    attached: attachedFiles,
+    attachedFiles,
     point,
     isResumed: true,
     lastMembers: interruptedJournal.oldMembers ?? [],
@@ -214,9 +214,9 @@ async function createMissingHostJournal(
 }
 
 /** Returns the member lists that the journal of an earlier release lacks. */
-async function readMemberListsIfMissing({ run, journal }: Participant): Promise<Partial<Journal>> {
+async function readMemberListsIfMissing({ operations, journal }: Participant): Promise<Partial<Journal>> {
   if (journal.oldMembers !== undefined) return {};
-  const oldMembers = await run.readOldMembers(journal);
+  const oldMembers = await operations.readOldMembers(journal);
   if (journal.plan !== undefined) return { oldMembers };
   return {
     oldMembers,
@@ -253,11 +253,11 @@ async function findOptionConflictWithJournal(
     ['--drop-other-members', options.dropOtherMembers, choices.alone],
     ['--restore-manifests', options.restoreManifests, choices.restoresManifests ?? false],
   ] as const;
-  const [flag] =
+  const [conflictingFlag] =
     recordedOptions.find(
       ([, givenValue, recordedValue]) => givenValue !== undefined && givenValue !== recordedValue,
     ) ?? [];
-  return flag && `began with another value of ${flag}`;
+  return conflictingFlag && `began with another value of ${conflictingFlag}`;
 }
 
 /** Whether the command names no restore point, or names it in the words of the command that began the recovery. */
@@ -279,7 +279,7 @@ function isRestorePointRequestUnchanged({ options }: Session, journal: Journal):
 
 async function resolvesToJournalRestorePoint(session: Session, journal: Journal): Promise<boolean> {
   if (isRestorePointRequestUnchanged(session, journal)) return true;
-  if (journal.way === 'member' || session.opened === undefined) return false;
+  if (journal.way === 'member' || session.openedStore === undefined) return false;
   const plan = parseJournalPlan(journal);
   try {
     const { summary } = (await openRestorePoint(session, { ...session.options, cluster: plan.cluster }))

@@ -1,5 +1,5 @@
 /* Shows the plan of a recovery, runs it after confirmation, and reports the result. */
-import { describeError, formatCount, formatNameList, plural } from '@etcd-kloset/errors';
+import { describeError, formatCount, formatNameList, formatCountWithNoun } from '@etcd-kloset/errors';
 import { type KnownMember } from '@etcd-kloset/restore';
 import { type Check, formatChecks } from '../check-result.ts';
 import { type Journal, parseJournalPlan } from '../host/journal.ts';
@@ -33,12 +33,16 @@ export async function runRecovery(session: Session, recovery: Recovery): Promise
   );
   let checks: Check[] = [];
   const verifyPhase: Phase = {
-    what: `${members.size > participants.length ? 'if this is the last host, ' : ''}wait until the cluster works and is backed up`,
-    act: async () => {
+    description: `${members.size > participants.length ? 'if this is the last host, ' : ''}wait until the cluster works and is backed up`,
+    execute: async () => {
       // Skip the checks while other hosts are not yet recovered, because the cluster cannot pass them.
       if (listMembersNotYetRecovered(session, firstParticipant.journal).length > 0) return;
       checks = await verifyCluster(session, {
-        hosts: participants.map(({ name, run, journal }) => ({ name, probes: run, member: journal.host })),
+        hosts: participants.map(({ name, operations, journal }) => ({
+          name,
+          probes: operations,
+          member: journal.host,
+        })),
         leftBehind: excludedMembers,
         clusterName: firstParticipant.journal.choices.cluster,
         startsBackup: true,
@@ -54,14 +58,16 @@ export async function runRecovery(session: Session, recovery: Recovery): Promise
   ].join('\n');
   await confirmPlan(session, text, {
     ...buildRecoveryJsonSummary(recovery, excludedMembers),
-    steps: phases.map(({ what }) => what),
+    steps: phases.map(({ description }) => description),
   });
   // The confirmation may have taken a long time, during which an excluded member could have started.
   if (!firstParticipant.journal.done.includes('start'))
     await requireExcludedMembersStopped(firstParticipant, excludedMembers, unreachable);
   registerRecoveryFailureAdvice(session, participants);
   await runPhases(session, phases);
-  const planFile = isLocal ? await firstParticipant.run.writePlanFile(firstParticipant.journal) : undefined;
+  const planFile = isLocal
+    ? await firstParticipant.operations.writePlanFile(firstParticipant.journal)
+    : undefined;
   // The journals are closed only after the checks. If the checks are interrupted, the same command then resumes them
   // instead of starting a second recovery.
   await updateJournals(session, participants, () => ({ state: 'done' })).catch((error: unknown) => {
@@ -105,10 +111,10 @@ export async function runRecovery(session: Session, recovery: Recovery): Promise
 
 /** Without SSH, returns the members on whose hosts the operator still has to run `recover`. */
 function listMembersNotYetRecovered({ isLocal }: Session, journal: Journal): string[] {
-  const { host, before = [] } = journal;
+  const { host, before: earlierMemberNames = [] } = journal;
   return isLocal
     ? [...getNewClusterTitleAndMembers(journal).members.keys()].filter(
-        (name) => name !== host.name && !before.includes(name),
+        (name) => name !== host.name && !earlierMemberNames.includes(name),
       )
     : [];
 }
@@ -149,7 +155,7 @@ async function formatPlan(
   recovery: Recovery,
   excluded: readonly KnownMember[],
 ): Promise<string[]> {
-  const { participants, attached: attachedFiles, isResumed, lastMembers } = recovery;
+  const { participants, attachedFiles, isResumed, lastMembers } = recovery;
   const { journal } = participants[0]!;
   const cluster = getNewClusterTitleAndMembers(journal);
   const plan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
@@ -167,19 +173,19 @@ async function formatPlan(
   ];
   for (const participant of participants.filter(({ journal: { done } }) => !done.includes('files'))) {
     const { newHost } = participant.journal;
-    const comparison = await attachedFiles.compare(participant, participant.journal);
+    const comparison = await attachedFiles.compareWithHost(participant, participant.journal);
     if (newHost === undefined) lines.push(...comparison.lines);
     else {
       lines.push(
         `${participant.name} is blank and becomes the control-plane node ${newHost.name} at ${newHost.address}, with new certificates and ` +
-          `${plural(comparison.missing.length, 'attached file')}. Point the load balancer at that address.`,
+          `${formatCountWithNoun(comparison.missing.length, 'attached file')}. Point the load balancer at that address.`,
         ...comparison.lines.slice(1),
       );
     }
   }
   if (session.isLocal) {
-    const isFirst = !isResumed && session.options.recoveryPlan === undefined;
-    return [...lines, ...listOtherHostNotes(journal.host, cluster, lastMembers, excluded, isFirst)];
+    const isFirstHost = !isResumed && session.options.recoveryPlan === undefined;
+    return [...lines, ...listOtherHostNotes(journal.host, cluster, lastMembers, excluded, isFirstHost)];
   }
   if (excluded.length > 0) {
     lines.push(

@@ -85,21 +85,21 @@ export interface RecoverRequest {
 export interface Session extends RecoverRequest {
   /** Whether the only participant is this machine. Other members are then recovered by commands on their own hosts. */
   readonly isLocal: boolean;
-  readonly waits: WaitNotices;
+  readonly waitNotices: WaitNotices;
   /** The store, once this run has opened it. */
-  readonly opened: OwnerStore | undefined;
+  readonly openedStore: OwnerStore | undefined;
   /** @throws UsageError if the store is not open */
   readonly requireStore: () => OwnerStore;
 }
 
-/** Creates the session, and starts printing notices when an operation takes long. The caller must stop `waits` at the end. */
+/** Creates the session, and starts printing notices when an operation takes long. The caller must stop `waitNotices` at the end. */
 export function startSession(request: RecoverRequest): Session {
   const { options, report, ask, confirm } = request;
   const waitNotices = new WaitNotices(report.note);
   const withOutputTracking =
     <Message>(print: (message: Message) => void) =>
     (message: Message): void => {
-      waitNotices.noteOutput();
+      waitNotices.resetSilenceTimer();
       print(message);
     };
   return {
@@ -111,11 +111,11 @@ export function startSession(request: RecoverRequest): Session {
       explain: withOutputTracking(report.explain),
       progress: withOutputTracking(report.progress),
     },
-    ask: ask && ((question) => waitNotices.pauseFor(ask(question))),
-    confirm: (plan) => waitNotices.pauseFor(confirm(plan)),
+    ask: ask && ((question) => waitNotices.muteDuringPrompt(ask(question))),
+    confirm: (plan) => waitNotices.muteDuringPrompt(confirm(plan)),
     isLocal: options.ssh.length === 0,
-    waits: waitNotices,
-    opened: undefined,
+    waitNotices,
+    openedStore: undefined,
     requireStore: () => {
       throw new UsageError('This step needs the store.', 'Give --store STORE and --key-file FILE.');
     },
@@ -127,6 +127,6 @@ export function withOpenStore<Result>(
   session: Session,
   work: (session: Session) => Promise<Result>,
 ): Promise<Result> {
-  if (session.opened !== undefined) return work(session);
-  return session.withStore((store) => work({ ...session, opened: store, requireStore: () => store }));
+  if (session.openedStore !== undefined) return work(session);
+  return session.withStore((store) => work({ ...session, openedStore: store, requireStore: () => store }));
 }

@@ -8,7 +8,7 @@ import {
   formatFields,
   formatNameList,
   isKlosetError,
-  plural,
+  formatCountWithNoun,
 } from '@etcd-kloset/errors';
 import { formatChecks } from '../check-result.ts';
 import { RecoverError } from '../errors.ts';
@@ -24,7 +24,7 @@ import {
   type Participant,
   type RunStep,
   runStepOnAll,
-  startEtcdInTurn,
+  startMembersSequentially,
   updateJournals,
 } from './participants.ts';
 import { confirmPlan, formatPhases, type Phase, runPhases } from './phases.ts';
@@ -41,9 +41,9 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
     .flatMap(({ journal }) => (journal === undefined || journal.state === 'undone' ? [] : [journal]))
     .sort((a, b) => (a.startedAt < b.startedAt ? 1 : -1));
   if (lastJournal === undefined) return undoFilesOnlyRecovery(session, hosts);
-  const participants = hosts.flatMap(({ name, run, journal }): Participant[] =>
+  const participants = hosts.flatMap(({ name, operations, journal }): Participant[] =>
     journal !== undefined && belongsToRecovery(journal, lastJournal)
-      ? [{ name, run, journal, hasJournal: true }]
+      ? [{ name, operations, journal, hasJournal: true }]
       : [],
   );
   const undo = await planUndo(session, participants);
@@ -69,8 +69,11 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
     formatPhases(session, phases),
   ];
   requireConsentToExcludeHosts(session, absentMembers);
-  const document = { undone: lastJournal.id, hosts: names, unreachable };
-  await confirmPlan(session, text.join('\n'), { ...document, steps: phases.map(({ what }) => what) });
+  const jsonOutput = { undone: lastJournal.id, hosts: names, unreachable };
+  await confirmPlan(session, text.join('\n'), {
+    ...jsonOutput,
+    steps: phases.map(({ description }) => description),
+  });
   registerUndoFailureAdvice(session, participants);
   await runPhases(session, phases);
 
@@ -79,7 +82,11 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
   const shouldRunChecks = (isBumped && !isLocal) || options.requireChecks === true;
   const checks = shouldRunChecks
     ? await verifyCluster(session, {
-        hosts: participants.map(({ name, run, journal }) => ({ name, probes: run, member: journal.host })),
+        hosts: participants.map(({ name, operations, journal }) => ({
+          name,
+          probes: operations,
+          member: journal.host,
+        })),
         leftBehind: [],
         clusterName: lastJournal.choices.cluster,
         startsBackup: true,
@@ -88,13 +95,13 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
     : [];
   await updateJournals(session, participants, () => ({ state: 'undone' }));
   const warnings = listUndoWarnings(participants, undo);
-  const restoredData = await findRestoredDataFolder(participants[0]!);
+  const restoredDataFolder = await findRestoredDataFolder(participants[0]!);
   const { name: member, dataDir } = participants[0]!.journal.host;
-  const hostFields = { member, dataDir, restoredData: restoredData ?? null };
+  const hostFields = { member, dataDir, restoredData: restoredDataFolder ?? null };
   // --json: with --undo (member, dataDir and restoredData only without --ssh)
   report.answer(
     {
-      ...document,
+      ...jsonOutput,
       ...(isLocal && hostFields),
       bumpRevision: undo.undoPlan?.bumpRevision ?? 0,
       warnings,
@@ -103,9 +110,13 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
     () =>
       [
         isLocal ? `the recovery of ${member} is undone` : `undid the recovery on ${formatNameList(names)}`,
-        ...(restoredData === undefined
+        ...(restoredDataFolder === undefined
           ? []
-          : [formatFields([['restored data', `${restoredData} (delete it when you no longer need it)`]])]),
+          : [
+              formatFields([
+                ['restored data', `${restoredDataFolder} (delete it when you no longer need it)`],
+              ]),
+            ]),
         ...(shouldRunChecks ? ['', formatChecks(checks)] : []),
         ...warnings.map((warning) => `\nImportant: ${warning}.`),
       ].join('\n'),
@@ -123,21 +134,21 @@ async function listUndoPhases(
   const hostsSuffix = formatAllHostsSuffix(session);
   const createStepRunner =
     (step: UndoStep): RunStep =>
-    ({ run, journal }) =>
-      run.runUndoStep({ journal, step });
+    ({ operations, journal }) =>
+      operations.runUndoStep({ journal, step });
   const runStep = (step: UndoStep): Promise<unknown> =>
     runStepOnAll(session, participants, createStepRunner(step));
   const revision = (undo.undoPlan?.revision ?? 0) + (undo.undoPlan?.bumpRevision ?? 0);
   const restoredFiles = await Promise.all(
-    participants.map(({ run, journal }) => run.listRestoredFiles(journal.id)),
+    participants.map(({ operations, journal }) => operations.listRestoredFiles(journal.id)),
   );
   const copyOldDataPhase: Phase = {
-    what: `restore a copy of the old data of ${undo.source?.name}${hostsSuffix}, at revision ${formatCount(revision)}`,
-    act: () => tryRestoreOldDataWithBump(session, participants, undo),
+    description: `restore a copy of the old data of ${undo.source?.name}${hostsSuffix}, at revision ${formatCount(revision)}`,
+    execute: () => tryRestoreOldDataWithBump(session, participants, undo),
   };
   const stopPhase: Phase = {
-    what: `stop etcd and the control plane${hostsSuffix}`,
-    act: async () => {
+    description: `stop etcd and the control plane${hostsSuffix}`,
+    execute: async () => {
       const { undoPlan, servedRevision } = undo;
       const pendingParticipants = participants.filter(
         ({ journal }) => undo.source !== undefined || !['undoing', 'undone'].includes(journal.state),
@@ -155,19 +166,22 @@ async function listUndoPhases(
     ...(undo.source === undefined ? [] : [copyOldDataPhase]),
     stopPhase,
     {
-      what: `move the recovered data to ${host.dataDir}/${getRecoveryFolderNames(id).undone}; nothing is deleted`,
-      act: () => runStep('aside'),
+      description: `move the recovered data to ${host.dataDir}/${getRecoveryFolderNames(id).undone}; nothing is deleted`,
+      execute: () => runStep('aside'),
     },
     {
-      what: `move the old data${choices.restoresManifests === true ? ' and the replaced manifests' : ''} back into place`,
-      act: () => runStep('place'),
+      description: `move the old data${choices.restoresManifests === true ? ' and the replaced manifests' : ''} back into place`,
+      execute: () => runStep('place'),
     },
-    ...(restoredFiles.flat().length > 0 ? [{ what: REMOVE_FILES, act: () => runStep('files') }] : []),
+    ...(restoredFiles.flat().length > 0
+      ? [{ description: REMOVE_FILES, execute: () => runStep('files') }]
+      : []),
     {
-      what: `start etcd and the control plane${hostsSuffix}`,
-      act: async () => {
-        await startEtcdInTurn(session, participants, createStepRunner('start'));
-        if (undo.undoPlan !== undefined) await firstParticipant.run.deleteStaleLeases({ host, revision });
+      description: `start etcd and the control plane${hostsSuffix}`,
+      execute: async () => {
+        await startMembersSequentially(session, participants, createStepRunner('start'));
+        if (undo.undoPlan !== undefined)
+          await firstParticipant.operations.deleteStaleLeases({ host, revision });
       },
     },
   ];
@@ -182,17 +196,17 @@ async function tryRestoreOldDataWithBump(
   participants: readonly Participant[],
   undo: Undo,
 ): Promise<void> {
-  const { run, journal } = undo.source!;
+  const { operations, journal } = undo.source!;
   try {
-    const { file } = await run.copyMember({ journal, data: 'old' });
+    const { file } = await operations.copyMember({ journal, data: 'old' });
     await restoreDatabaseFileOnHosts(
       session,
       participants,
       'bumped',
       undo.undoPlan!,
       async (destinations) => {
-        await sendFile(receiveFile(run, file), destinations);
-        await run.removeMemberCopy(journal);
+        await sendFile(receiveFile(operations, file), destinations);
+        await operations.removeMemberCopy(journal);
       },
     );
   } catch (error) {
@@ -203,26 +217,26 @@ async function tryRestoreOldDataWithBump(
     );
     undo.undoPlan = undefined;
   } finally {
-    await run.removeMemberCopy(journal).catch(() => undefined);
+    await operations.removeMemberCopy(journal).catch(() => undefined);
   }
 }
 
 /** Hosts that were recovered one by one have different journal ids, but the same plan. */
-function belongsToRecovery(journal: Journal, last: Journal): boolean {
-  return journal.id === last.id || (journal.plan !== undefined && journal.plan === last.plan);
+function belongsToRecovery(journal: Journal, lastJournal: Journal): boolean {
+  return journal.id === lastJournal.id || (journal.plan !== undefined && journal.plan === lastJournal.plan);
 }
 
 /** Returns the members that may have the recovered data, but are not undone. */
 function listMembersLeftOutOfUndo(
   hosts: readonly Host[],
   participants: readonly Participant[],
-  last: Journal,
+  lastJournal: Journal,
 ): string[] {
   // Before anything is stopped, a host without the journal has not been touched.
   const coveredMemberNames = participants.some(({ journal }) => journal.done.includes('stop'))
     ? participants.map(({ journal }) => journal.host.name)
     : hosts.flatMap(({ member }) => member?.name ?? []);
-  return [...getNewClusterTitleAndMembers(last).members.keys()].filter(
+  return [...getNewClusterTitleAndMembers(lastJournal).members.keys()].filter(
     (name) => !coveredMemberNames.includes(name),
   );
 }
@@ -231,17 +245,17 @@ function describeDiscardedWrites(revisions: number | undefined): string {
   if (revisions === undefined) return 'all writes since then will be discarded';
   return revisions === 0
     ? 'nothing was written since then'
-    : `${plural(revisions, 'revision')} written since then will be discarded`;
+    : `${formatCountWithNoun(revisions, 'revision')} written since then will be discarded`;
 }
 
 /** Returns the folder with the restored data, which the undo moved aside or the recovery never moved into place. */
 async function findRestoredDataFolder({
-  run,
+  operations,
   journal: { host, id },
 }: Participant): Promise<string | undefined> {
-  const { undone, ready } = getRecoveryFolderNames(id);
-  for (const name of [undone, ready])
-    if (await run.hasFile(`${host.dataDir}/${name}`)) return `${host.dataDir}/${name}`;
+  const { undone: undoneFolderName, ready: stagingFolderName } = getRecoveryFolderNames(id);
+  for (const name of [undoneFolderName, stagingFolderName])
+    if (await operations.hasFile(`${host.dataDir}/${name}`)) return `${host.dataDir}/${name}`;
   return undefined;
 }
 
@@ -250,15 +264,18 @@ async function findRestoredDataFolder({
  * replacement host, or if the distribution's own command restored etcd.
  */
 async function undoFilesOnlyRecovery(session: Session, hosts: readonly Host[]): Promise<0> {
-  const files = await Promise.all(hosts.map(({ run }) => run.listRestoredFiles(undefined)));
+  const files = await Promise.all(hosts.map(({ operations }) => operations.listRestoredFiles(undefined)));
   if (files.flat().length === 0)
     throw new RecoverError(
       'recover.nothing-there',
       `there is no recovery to undo on ${formatNameList(hosts.map(({ name }) => name))}`,
     );
   const paths = [...new Set(files.flat())].map((name) => `/${name}`);
-  await confirmPlan(session, formatPhases(session, [{ what: `${REMOVE_FILES}: ${paths.join(', ')}` }]));
-  await Promise.all(hosts.map(({ run }) => run.removeRestoredFiles()));
+  await confirmPlan(
+    session,
+    formatPhases(session, [{ description: `${REMOVE_FILES}: ${paths.join(', ')}` }]),
+  );
+  await Promise.all(hosts.map(({ operations }) => operations.removeRestoredFiles()));
   // --json: with --undo, if the recovery had only restored files
   session.report.answer({ undone: null }, () => 'removed the attached files that the recovery had restored');
   return 0;

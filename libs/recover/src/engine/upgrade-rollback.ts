@@ -65,27 +65,36 @@ export async function compareKubernetesVersions(
   const versionInManifests = findControlPlaneVersion(
     selectManifestsAndKubeletConfig(hostFileSet?.files ?? []).map(({ bytes }) => bytes),
   );
-  const version = versionInSnapshotData ?? versionInManifests;
-  const obstacle = findManifestRestoreBlocker(hosts, hostFileSet, version, versionInManifests);
-  if (isRollback && obstacle !== undefined) {
-    throw new RecoverError('recover.no-manifests', `cannot restore the manifests: ${obstacle}`, {
-      advice:
-        'Nothing was changed. Choose a restore point from before the upgrade, or recover only the data. kubeadm keeps the manifests from before an upgrade in /etc/kubernetes/tmp.',
-    });
+  const restorePointVersion = versionInSnapshotData ?? versionInManifests;
+  const manifestRestoreBlocker = findManifestRestoreBlocker(
+    hosts,
+    hostFileSet,
+    restorePointVersion,
+    versionInManifests,
+  );
+  if (isRollback && manifestRestoreBlocker !== undefined) {
+    throw new RecoverError(
+      'recover.no-manifests',
+      `cannot restore the manifests: ${manifestRestoreBlocker}`,
+      {
+        advice:
+          'Nothing was changed. Choose a restore point from before the upgrade, or recover only the data. kubeadm keeps the manifests from before an upgrade in /etc/kubernetes/tmp.',
+      },
+    );
   }
-  if (version === undefined) return NO_FINDINGS;
-  const differingHosts = listHostsWithOtherVersion(version);
-  const difference = `the restore point is from Kubernetes ${version}, but ${describeVersions(differingHosts, 'controlPlaneVersion')}`;
-  const kubeletSteps = listKubeletDowngradeSteps(hosts, version);
+  if (restorePointVersion === undefined) return NO_FINDINGS;
+  const differingHosts = listHostsWithOtherVersion(restorePointVersion);
+  const versionMismatchText = `the restore point is from Kubernetes ${restorePointVersion}, but ${describeVersions(differingHosts, 'controlPlaneVersion')}`;
+  const kubeletSteps = listKubeletDowngradeSteps(hosts, restorePointVersion);
   if (!isRollback) {
     if (differingHosts.length === 0) return { warnings: [], lines: kubeletSteps, next: kubeletSteps };
     const remedy =
-      obstacle === undefined
+      manifestRestoreBlocker === undefined
         ? `To roll the control plane back as well, run: ${rollbackCommand}`
-        : `The manifests cannot be restored with it, because ${obstacle}`;
+        : `The manifests cannot be restored with it, because ${manifestRestoreBlocker}`;
     return {
       ...NO_FINDINGS,
-      warnings: [`${difference}. This recovery puts the data under the hosts' version. ${remedy}`],
+      warnings: [`${versionMismatchText}. This recovery puts the data under the hosts' version. ${remedy}`],
     };
   }
   return {
@@ -93,13 +102,13 @@ export async function compareKubernetesVersions(
       differingHosts.length > 0
         ? []
         : [
-            `the hosts already have the restore point's Kubernetes version, ${version}. To roll an upgrade back, choose a restore point from before it`,
+            `the hosts already have the restore point's Kubernetes version, ${restorePointVersion}. To roll an upgrade back, choose a restore point from before it`,
           ],
     lines: [
       ...(differingHosts.length === 0
         ? []
         : [
-            `This rolls the control plane back: ${difference}. The hosts must have or be able to pull the images of ${version}.`,
+            `This rolls the control plane back: ${versionMismatchText}. The hosts must have or be able to pull the images of ${restorePointVersion}.`,
           ]),
       `The hosts get these files of snapshot ${hostFileSet!.summary.id}, which came from ${hostFileSet!.origin!.name}: ${selectManifestsAndKubeletConfig(
         hostFileSet!.files,
@@ -111,7 +120,7 @@ export async function compareKubernetesVersions(
     ],
     next: [
       ...kubeletSteps,
-      `Look for other nodes whose kubelet is newer than ${version} with \`kubectl get nodes\`. Install kubelet and kubeadm ${version} there, and restart the kubelet.`,
+      `Look for other nodes whose kubelet is newer than ${restorePointVersion} with \`kubectl get nodes\`. Install kubelet and kubeadm ${restorePointVersion} there, and restart the kubelet.`,
     ],
   };
 }
@@ -188,7 +197,7 @@ async function readVersionFromApiServerPods(
           view,
           Buffer.from(`${prefix}pods/kube-system/kube-apiserver-`),
         );
-        await view.read(entries, (_, value) => void pods.push(Uint8Array.from(value)), signal);
+        await view.readValues(entries, (_, value) => void pods.push(Uint8Array.from(value)), signal);
       }
       return findControlPlaneVersion(pods);
     } finally {

@@ -19,16 +19,16 @@ export async function verifyCluster(
   const runClusterChecks = (cluster: Cluster | undefined): Promise<Check[]> =>
     pollChecksUntilPassOrTimeout({ ...request, cluster, timeoutMs: options.checkTimeout }, session);
   if (options.store === undefined) return runClusterChecks(undefined);
-  const progress = { hasBegun: false };
+  const checksState = { hasBegun: false };
   try {
     return await withOpenStore(session, async ({ requireStore }) => {
       const { store, ring } = requireStore();
       const clusters = await selectClusters(store, ring, options.cluster ?? clusterName);
-      progress.hasBegun = true;
+      checksState.hasBegun = true;
       return runClusterChecks(clusters.length === 1 ? clusters[0] : undefined);
     });
   } catch (error) {
-    if (progress.hasBegun || !isKlosetError(error)) throw error;
+    if (checksState.hasBegun || !isKlosetError(error)) throw error;
     report.warn(`backups are not checked: ${describeError(error)}`);
     return runClusterChecks(undefined);
   }
@@ -39,11 +39,11 @@ export function reportFailedChecksAndGetExitCode(session: Session, checks: reado
   const { options, report, isLocal } = session;
   const failedChecks = checks.filter(hasFailed).map(({ name }) => name);
   if (failedChecks.length === 0) return 0;
-  const state = failedChecks.some((name) => name === 'etcd' || name === 'api-server')
+  const clusterStatusText = failedChecks.some((name) => name === 'etcd' || name === 'api-server')
     ? 'the cluster is not confirmed to be up'
     : 'the cluster is up';
   report.warn(
-    `${state}, and these checks failed: ${formatNameList(failedChecks)}. After the remedy, repeat them: ${suggestRecoverForSameHosts(session, { check: true })}`,
+    `${clusterStatusText}, and these checks failed: ${formatNameList(failedChecks)}. After the remedy, repeat them: ${suggestRecoverForSameHosts(session, { check: true })}`,
   );
   return (options.requireChecks ?? (!isLocal || options.check === true)) ? 1 : 0;
 }

@@ -39,7 +39,7 @@ export async function checkMemberRecoveredHostByHost(
 ): Promise<Partial<Journal>> {
   const { report, signal } = context;
   const { host } = journal;
-  const { members, madeOn } = parseJournalPlan(journal);
+  const { members, madeOn: planCreatorName } = parseJournalPlan(journal);
   const quorum = computeQuorumSize(members.size);
   report.waitingFor('etcd is starting');
   await pollUntil(() => isPeerPortListening(members.get(host.name)!), {
@@ -49,10 +49,17 @@ export async function checkMemberRecoveredHostByHost(
     signal,
   });
   const otherMembers = [...members].filter(([name]) => name !== host.name);
-  const { recovered, unknown } = await findRecoveredMembers(context, journal, otherMembers);
-  const unrecoveredNames = otherMembers.map(([name]) => name).filter((name) => !recovered.includes(name));
+  const { recovered: recoveredNames, unknown: namesWithUnknownCluster } = await findRecoveredMembers(
+    context,
+    journal,
+    otherMembers,
+  );
+  const unrecoveredNames = otherMembers
+    .map(([name]) => name)
+    .filter((name) => !recoveredNames.includes(name));
   // Count members whose cluster is unknown as recovered, because they may be, unless this host is the first to be recovered.
-  const recoveredCount = recovered.length + (madeOn === host.name ? 0 : unknown.length);
+  const recoveredCount =
+    recoveredNames.length + (planCreatorName === host.name ? 0 : namesWithUnknownCluster.length);
   if (recoveredCount + 1 < quorum) {
     report.note(
       `etcd is running here, and will serve once ${quorum} of the ${members.size} members are recovered. Recover ${unrecoveredNames.join(' and ')} next. ` +
@@ -62,7 +69,7 @@ export async function checkMemberRecoveredHostByHost(
   }
   const client = await connectToMemberOrReturnError(context, journal, {
     retryTimeoutMs: otherMembers.length === 0 ? START_MS : ELECTION_MS,
-    others: true,
+    mayUseOtherMembers: true,
   });
   if (!(client instanceof EtcdError)) return verifyServingMember(client, journal, context);
   if (isConnectionSettingsError(client)) {
@@ -74,7 +81,7 @@ export async function checkMemberRecoveredHostByHost(
   }
   if (otherMembers.length === 0) throw notServingError(`etcd is running but not serving: ${client.message}`);
   report.warn(
-    `etcd is running here but not serving yet. Of the other members, ${recovered.length} are recovered and ${unknown.length} did not report their cluster. If they are all recovered, read the log of etcd`,
+    `etcd is running here but not serving yet. Of the other members, ${recoveredNames.length} are recovered and ${namesWithUnknownCluster.length} did not report their cluster. If they are all recovered, read the log of etcd`,
   );
   return { before: [], isServing: false };
 }
@@ -89,7 +96,7 @@ export async function checkMemberStartedWithOthers(
   context: HostContext,
   journal: Journal,
 ): Promise<Partial<Journal>> {
-  const { host, expected, alarms = [] } = journal;
+  const { host, expected: expectedHashKv, alarms = [] } = journal;
   const names = [...parseJournalPlan(journal).members.keys()];
   // The order is recorded for a later host-by-host undo, which goes through the members in reverse.
   const precedingNames = names.slice(0, names.indexOf(host.name));
@@ -104,7 +111,8 @@ export async function checkMemberStartedWithOthers(
     const ownMember = listedMembers.find((member) => isSameMember(member, host));
     if (ownMember === undefined)
       throw notServingError(`the etcd at ${host.clientUrls.join(', ')} is not the restored member`);
-    if (expected !== undefined) await verifyHashMatchesSnapshot(client, ownMember, expected, context);
+    if (expectedHashKv !== undefined)
+      await verifyHashMatchesSnapshot(client, ownMember, expectedHashKv, context);
     return {
       before: precedingNames,
       isServing: true,
@@ -143,14 +151,14 @@ async function findRecoveredMembers(
 
 async function verifyServingMember(
   client: EtcdClient,
-  { host, expected, alarms = [] }: Journal,
+  { host, expected: expectedHashKv, alarms = [] }: Journal,
   context: HostContext,
 ): Promise<Partial<Journal>> {
   try {
     const listedMembers = await client.members();
     const ownMember = listedMembers.find(({ name }) => name === host.name);
-    if (expected !== undefined && ownMember !== undefined)
-      await verifyHashMatchesSnapshot(client, ownMember, expected, context);
+    if (expectedHashKv !== undefined && ownMember !== undefined)
+      await verifyHashMatchesSnapshot(client, ownMember, expectedHashKv, context);
     // A member has client URLs only once it has started.
     const startedMembers = listedMembers.filter(
       ({ name, clientUrls }) => name !== host.name && clientUrls.length > 0,
@@ -179,17 +187,25 @@ function notServingError(message: string): RecoverError {
 export async function connectToMemberOrReturnError(
   { files, report, signal }: HostContext,
   { host }: Pick<Journal, 'host'>,
-  { retryTimeoutMs, others = false }: { readonly retryTimeoutMs: number; readonly others?: boolean },
+  {
+    retryTimeoutMs,
+    mayUseOtherMembers = false,
+  }: { readonly retryTimeoutMs: number; readonly mayUseOtherMembers?: boolean },
 ): Promise<EtcdClient | EtcdError> {
   const tls = resolveTlsPaths(files, host.tls);
-  let failure: EtcdError | undefined;
+  let lastError: EtcdError | undefined;
   const tryConnect = async (): Promise<EtcdClient | EtcdError | undefined> => {
     try {
-      return await connectEtcd({ endpoints: host.clientUrls, tls, onlyEndpoints: !others, signal });
+      return await connectEtcd({
+        endpoints: host.clientUrls,
+        tls,
+        onlyEndpoints: !mayUseOtherMembers,
+        signal,
+      });
     } catch (error) {
       signal.throwIfAborted();
       if (!(error instanceof EtcdError)) throw error;
-      failure = error;
+      lastError = error;
       report.waitingFor('etcd does not serve yet');
       return isConnectionSettingsError(error) ? error : undefined;
     }
@@ -197,7 +213,7 @@ export async function connectToMemberOrReturnError(
   return pollUntil(tryConnect, {
     intervalMs: POLL_MS,
     timeoutMs: retryTimeoutMs,
-    onTimeout: () => failure!,
+    onTimeout: () => lastError!,
     signal,
   });
 }
@@ -213,10 +229,10 @@ export function isConnectionSettingsError({ code, context, failures }: EtcdError
 async function verifyHashMatchesSnapshot(
   client: EtcdClient,
   member: Member,
-  expected: Expected,
+  expectedHashKv: Expected,
   { report }: HostContext,
 ): Promise<void> {
-  const memberHash = await fetchHashAtRevision(client, member, expected).catch((error: unknown) => {
+  const memberHash = await fetchHashAtRevision(client, member, expectedHashKv).catch((error: unknown) => {
     if (error instanceof EtcdError) return error;
     throw error;
   });
@@ -225,10 +241,10 @@ async function verifyHashMatchesSnapshot(
     report.warn(`the data in etcd could not be compared with the snapshot: ${reason}`);
     return;
   }
-  if (memberHash.hash !== expected.hash) {
+  if (memberHash.hash !== expectedHashKv.hash) {
     throw new RecoverError(
       'recover.not-equal',
-      `the data in etcd differs from the snapshot: its HashKV is ${memberHash.hash} instead of ${expected.hash}`,
+      `the data in etcd differs from the snapshot: its HashKV is ${memberHash.hash} instead of ${expectedHashKv.hash}`,
       {
         advice:
           'The API server stays stopped. Check the disk of this host, run `recover --undo`, and try another snapshot.',
@@ -236,7 +252,7 @@ async function verifyHashMatchesSnapshot(
     );
   }
   report.note(
-    `the data in etcd matches the snapshot: HashKV ${memberHash.hash} at revision ${expected.revision}`,
+    `the data in etcd matches the snapshot: HashKV ${memberHash.hash} at revision ${expectedHashKv.revision}`,
   );
 }
 

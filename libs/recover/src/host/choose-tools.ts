@@ -68,11 +68,12 @@ export async function findHostTools(
     ),
   });
   const allTools = await findTools(files, member.dataDir);
-  const firstChoice = selectTools(allTools);
+  const toolsFoundOnHost = selectTools(allTools);
   const isCompatible =
-    isSameMinor(firstChoice.tool?.version, version) && isSameMinor(firstChoice.etcd?.version, member.version);
+    isSameMinor(toolsFoundOnHost.tool?.version, version) &&
+    isSameMinor(toolsFoundOnHost.etcd?.version, member.version);
   const { tool, etcd, inImage } = isCompatible
-    ? firstChoice
+    ? toolsFoundOnHost
     : selectTools([...allTools, ...(await copyToolsFromImage(files, member.image))]);
   return { restore: tool?.path, etcd: etcd?.path, inImage };
 }
@@ -83,18 +84,18 @@ export async function findHostTools(
  */
 async function copyToolsFromImage(files: HostFiles, image: string | undefined): Promise<EtcdTool[]> {
   if (image === undefined || !runsOnHostItself(files)) return [];
-  const mount = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-image-'));
+  const mountFolder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-image-'));
   const runCtrImages = (...args: string[]) => runOnHost('ctr', ['--namespace', 'k8s.io', 'images', ...args]);
   try {
-    if (!(await runCtrImages('mount', image, mount)).ok) return [];
+    if (!(await runCtrImages('mount', image, mountFolder)).ok) return [];
     const copies: EtcdTool[] = [];
-    for (const tool of await findTools({ root: mount }, undefined)) {
+    for (const tool of await findTools({ root: mountFolder }, undefined)) {
       copies.push({ ...tool, from: 'container', path: await copyTool(files, tool.path) });
     }
     return copies;
   } finally {
-    await runCtrImages('unmount', '--rm', mount);
-    await rmdir(mount).catch(() => undefined);
+    await runCtrImages('unmount', '--rm', mountFolder);
+    await rmdir(mountFolder).catch(() => undefined);
   }
 }
 
@@ -104,14 +105,14 @@ export async function copyToolIfInContainer(files: HostFiles, program: string): 
 }
 
 async function copyTool(files: HostFiles, program: string): Promise<string> {
-  const copy = path.join(await makeToolFolder(files), path.basename(program));
+  const copyPath = path.join(await makeToolFolder(files), path.basename(program));
   try {
-    await copyFile(program, copy);
+    await copyFile(program, copyPath);
   } catch (error) {
-    await rm(copy, { force: true });
+    await rm(copyPath, { force: true });
     throw error;
   }
-  return copy;
+  return copyPath;
 }
 
 /** An upper bound for the file size of one etcd program. */
@@ -137,18 +138,18 @@ export async function makeToolFolder({ root }: HostFiles): Promise<string> {
 }
 
 async function isFolderUsableForTool(folder: string): Promise<boolean> {
-  const probe = path.join(folder, '.probe');
+  const probeFile = path.join(folder, '.probe');
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 });
-    await writeFile(probe, '', { mode: 0o700 });
+    await writeFile(probeFile, '', { mode: 0o700 });
     // The check for execute permission fails on a file system that is mounted with noexec.
-    await access(probe, constants.X_OK);
+    await access(probeFile, constants.X_OK);
     const { bavail, bsize } = await statfs(folder);
     return bavail * bsize >= TOOL_BYTES + RESERVED_BYTES;
   } catch {
     return false;
   } finally {
-    await rm(probe, { force: true }).catch(() => undefined);
+    await rm(probeFile, { force: true }).catch(() => undefined);
   }
 }
 

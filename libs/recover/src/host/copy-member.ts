@@ -88,9 +88,9 @@ async function applyWriteAheadLog(
     `--initial-advertise-peer-urls=${unusedUrl}`,
     `--initial-cluster=${name}=${unusedUrl}`,
   ];
-  const failure = await runEtcdUntilReady(etcd, flags, signal);
-  if (failure === undefined) return;
-  throw new RecoverError('recover.host-failed', `etcd cannot read this member's data: ${failure}`, {
+  const failureLogLine = await runEtcdUntilReady(etcd, flags, signal);
+  if (failureLogLine === undefined) return;
+  throw new RecoverError('recover.host-failed', `etcd cannot read this member's data: ${failureLogLine}`, {
     advice: 'Undo this recovery, then recover from a snapshot.',
   });
 }

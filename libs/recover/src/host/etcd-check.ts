@@ -1,4 +1,4 @@
-import { plural, suggestCommand, formatNameList } from '@etcd-kloset/errors';
+import { formatCountWithNoun, suggestCommand, formatNameList } from '@etcd-kloset/errors';
 import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
 import { type KnownMember } from '@etcd-kloset/restore';
 import { type Check } from '../check-result.ts';
@@ -31,10 +31,14 @@ const SEE_LOG = 'Read the log of etcd there (`crictl logs` or `journalctl`).';
 /** Checks from one host that all members answer and have equal hashes, and that no other known member runs a second cluster. */
 export async function checkEtcd(
   context: HostContext,
-  { host, others, leftBehind }: EtcdCheckRequest,
+  { host, others, leftBehind: excludedMembers }: EtcdCheckRequest,
 ): Promise<EtcdCheck> {
-  const knownMembers = [...others, ...leftBehind];
-  const client = await connectToMemberOrReturnError(context, { host }, { retryTimeoutMs: 0, others: true });
+  const knownMembers = [...others, ...excludedMembers];
+  const client = await connectToMemberOrReturnError(
+    context,
+    { host },
+    { retryTimeoutMs: 0, mayUseOtherMembers: true },
+  );
   if (client instanceof EtcdError) return { check: etcdErrorToCheckResult(client) };
   try {
     const { clusterId } = client;
@@ -93,17 +97,17 @@ export async function checkVotersHealthAndHashes(
     compactRevision: Math.max(0, Number(compactRevision)),
   };
   for (const member of voters.filter((voter) => voter !== ownMember)) {
-    const answer = await fetchHashAtRevision(client, member, comparedRevisions);
-    if (answer === undefined)
+    const memberHash = await fetchHashAtRevision(client, member, comparedRevisions);
+    if (memberHash === undefined)
       return failedCheck('a compaction interrupted the comparison of hashes', 'Check again.');
-    if (answer.hash !== hash) {
+    if (memberHash.hash !== hash) {
       return failedCheck(
         `${member.name} and ${ownMember.name} have different hashes at revision ${revision}`,
         'Check the disks of both hosts, then recover the cluster again.',
       );
     }
   }
-  const detail = `${plural(voters.length, 'member')} in cluster ${client.clusterId}, with HashKV ${hash} at revision ${revision}`;
+  const detail = `${formatCountWithNoun(voters.length, 'member')} in cluster ${client.clusterId}, with HashKV ${hash} at revision ${revision}`;
   return { name: 'etcd', status: 'passed', detail };
 }
 

@@ -56,13 +56,13 @@ export async function stopEtcdAndControlPlane({
   const disabledManifests = member.manifests.map((manifest) =>
     getDisabledManifestPath(files, member, manifest),
   );
-  const start = Date.now();
+  const startedAtMs = Date.now();
   let runningProcesses: string[] = [];
   const terminateAndCheckStopped = async (): Promise<boolean> => {
     // The first poll only lists the processes and signals none. The pause after it lets the kubelet notice that the
     // manifests are gone.
     if (runningProcesses.length > 0)
-      await terminateStaticPodProcesses(files, disabledManifests, Date.now() > start + ETCD_GRACE_MS);
+      await terminateStaticPodProcesses(files, disabledManifests, Date.now() > startedAtMs + ETCD_GRACE_MS);
     const databaseProcesses = await describeProcessesWithFilesOpen(
       files,
       await listDatabaseFiles(files, member),
@@ -114,11 +114,13 @@ async function terminateStaticPodProcesses(
  * keeps its file open.
  */
 async function listDatabaseFiles(files: HostFiles, { dataDir }: RecoverableMember): Promise<string[]> {
-  const { here } = resolveHostPath(files, dataDir);
-  const recoveryFolderNames = (await readdir(here).catch(() => [])).filter((name) =>
+  const { here: localDataDir } = resolveHostPath(files, dataDir);
+  const recoveryFolderNames = (await readdir(localDataDir).catch(() => [])).filter((name) =>
     name.startsWith(OWN_PREFIX),
   );
-  return ['', ...recoveryFolderNames].map((folder) => path.join(here, folder, 'member', 'snap', 'db'));
+  return ['', ...recoveryFolderNames].map((folder) =>
+    path.join(localDataDir, folder, 'member', 'snap', 'db'),
+  );
 }
 
 /**
@@ -152,12 +154,13 @@ export async function startControlPlanePods(
   { files, member }: Pick<MemberContext, 'files' | 'member'>,
   waitForApiServer?: () => Promise<void>,
 ): Promise<void> {
-  const { first = [], last: lastManifests = [] } = Object.groupBy(member.manifests, (manifest) =>
-    path.basename(manifest).includes('controller-manager') ? 'last' : 'first',
+  const { first: earlyManifests = [], last: controllerManagerManifests = [] } = Object.groupBy(
+    member.manifests,
+    (manifest) => (path.basename(manifest).includes('controller-manager') ? 'last' : 'first'),
   );
-  for (const manifest of first) await enableStaticPod(files, member, manifest);
-  if (lastManifests.length > 0) await waitForApiServer?.();
-  for (const manifest of lastManifests) await enableStaticPod(files, member, manifest);
+  for (const manifest of earlyManifests) await enableStaticPod(files, member, manifest);
+  if (controllerManagerManifests.length > 0) await waitForApiServer?.();
+  for (const manifest of controllerManagerManifests) await enableStaticPod(files, member, manifest);
 }
 
 export async function hasMemberFolder(files: HostFiles, { dataDir }: RecoverableMember): Promise<boolean> {
@@ -173,28 +176,33 @@ async function disableStaticPod(
   member: RecoverableMember,
   manifest: string,
 ): Promise<void> {
-  const { active, detected, disabled } = resolveManifestPaths(files, member, manifest);
+  const {
+    active: activePath,
+    detected: detectedPath,
+    disabled: disabledPath,
+  } = resolveManifestPaths(files, member, manifest);
   // A manifest that the operator had already moved away also goes to `HELD_MANIFESTS_FOLDER`, and its pod is later
   // started with the others.
-  const sourcePath = (await pathExists(active)) ? active : detected;
-  if (sourcePath === disabled || !(await pathExists(sourcePath))) return;
+  const sourcePath = (await pathExists(activePath)) ? activePath : detectedPath;
+  if (sourcePath === disabledPath || !(await pathExists(sourcePath))) return;
   await withManifestMoveError(manifest, async () => {
-    await mkdir(path.dirname(disabled), { recursive: true, mode: 0o700 });
+    await mkdir(path.dirname(disabledPath), { recursive: true, mode: 0o700 });
     // An earlier recovery may have left a manifest here, because a new manifest had taken its place. Keep the old one
     // under another name.
-    if (await pathExists(disabled)) await rename(disabled, `${disabled}.${new Date().toISOString()}`);
-    await rename(sourcePath, disabled);
+    if (await pathExists(disabledPath))
+      await rename(disabledPath, `${disabledPath}.${new Date().toISOString()}`);
+    await rename(sourcePath, disabledPath);
   });
 }
 
 /** Starts a static pod by moving its manifest back into the kubelet's folder. */
 async function enableStaticPod(files: HostFiles, member: RecoverableMember, manifest: string): Promise<void> {
-  const { active, disabled } = resolveManifestPaths(files, member, manifest);
+  const { active: activePath, disabled: disabledPath } = resolveManifestPaths(files, member, manifest);
   // Never overwrite a manifest that the operator has put there in the meantime.
-  if (!(await pathExists(disabled)) || (await pathExists(active))) return;
+  if (!(await pathExists(disabledPath)) || (await pathExists(activePath))) return;
   await withManifestMoveError(manifest, async () => {
-    await mkdir(path.dirname(active), { recursive: true });
-    await rename(disabled, active);
+    await mkdir(path.dirname(activePath), { recursive: true });
+    await rename(disabledPath, activePath);
   });
 }
 
@@ -254,13 +262,13 @@ const HOLD_DROP_IN = `# A recovery of etcd is under way. \`etcd-kloset recover\`
 ConditionPathExists=!/
 `;
 
-function dropInPath({ root }: HostFiles, unit: string): string {
+function getSystemdDropInPath({ root }: HostFiles, unit: string): string {
   return path.join(root, 'etc/systemd/system', `${unit}.d`, 'etcd-kloset-recovery.conf');
 }
 
 /** Stops a unit, and keeps it stopped. */
 async function stopUnit(files: HostFiles, unit: string, signal: AbortSignal): Promise<void> {
-  const file = dropInPath(files, unit);
+  const file = getSystemdDropInPath(files, unit);
   await mkdir(path.dirname(file), { recursive: true });
   await writeFile(file, HOLD_DROP_IN);
   await runSystemctl(['daemon-reload'], signal);
@@ -268,7 +276,7 @@ async function stopUnit(files: HostFiles, unit: string, signal: AbortSignal): Pr
 }
 
 async function startUnit(files: HostFiles, unit: string, signal: AbortSignal): Promise<void> {
-  await rm(dropInPath(files, unit), { force: true });
+  await rm(getSystemdDropInPath(files, unit), { force: true });
   await runSystemctl(['daemon-reload'], signal);
   // Without `--no-block`, systemctl would wait until etcd serves, which needs the other members.
   await runSystemctl(['start', '--no-block', unit], signal);

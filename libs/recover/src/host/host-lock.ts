@@ -40,24 +40,29 @@ export async function lockHost(
   { files, report, signal, readHeartbeat = Date.now }: HostContext,
   operator: string,
 ): Promise<() => void> {
-  const address = `\0etcd-kloset-recover-${createHash('sha256').update(realpathSync(files.root)).digest('hex').slice(0, 16)}`;
+  const lockSocketAddress = `\0etcd-kloset-recover-${createHash('sha256').update(realpathSync(files.root)).digest('hex').slice(0, 16)}`;
   let firstSeenHolder: LockHolder | undefined;
-  const tryLock = async (): Promise<Server | undefined> => {
+  const acquireOrFailIfHolderAlive = async (): Promise<Server | undefined> => {
     const lockedAt = new Date().toISOString();
-    const server = await tryListen(address, () => ({
+    const server = await tryListen(lockSocketAddress, () => ({
       operator,
       since: lockedAt,
       heartbeat: readHeartbeat(),
     }));
     if (server !== undefined) return server;
-    const holder = await queryLockHolder(address);
+    const holder = await queryLockHolder(lockSocketAddress);
     if (firstSeenHolder?.since !== holder?.since) firstSeenHolder = holder;
     if (holder?.heartbeat !== firstSeenHolder?.heartbeat) throw lockedError(holder);
     report.waitingFor(`${describeLockHolder(holder)} has the lock, and may have lost its connection`);
     return undefined;
   };
   const onTimeout = (): Promise<never> => Promise.reject(lockedError(firstSeenHolder));
-  const server = await pollUntil(tryLock, { intervalMs: 250, timeoutMs: WAIT_MS, onTimeout, signal });
+  const server = await pollUntil(acquireOrFailIfHolderAlive, {
+    intervalMs: 250,
+    timeoutMs: WAIT_MS,
+    onTimeout,
+    signal,
+  });
   return () => void server.close();
 }
 

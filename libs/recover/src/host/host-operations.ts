@@ -48,7 +48,7 @@ import { resolveTlsPaths, waitForPeerPort } from './probe-peer-ports.ts';
 import { stageReplacements } from './replace-files.ts';
 import { listRestoredFiles, removeRestoredFiles, restoreAttachedFiles } from './restore-attachments.ts';
 import { finalizeNewControlPlaneNode, issueHostCertificates } from './set-up-new-kubeadm-host.ts';
-import { makeFolder, restoreFileIntoSubfolder } from './stage-restored-data.ts';
+import { ensureFolderWithOwner, restoreFileIntoSubfolder } from './stage-restored-data.ts';
 import { type RecoveryStep, runRecoveryStep, runUndoStep, type StepRequest, type UndoStep } from './steps.ts';
 
 export type HostOperations = ReturnType<typeof createHostOperations>;
@@ -108,18 +108,21 @@ function createInspectOperations(context: HostContext) {
         missing: missingFiles,
         different: differingFiles,
         present: presentFiles,
-        elsewhere,
+        elsewhere: namesOutsidePresets,
       } = await compareAttachmentsWithHost(attachedFiles, files.root);
       const sha256s: Record<string, string> = {};
       for (const name of [...differingFiles, ...presentFiles])
         sha256s[name] = hash('sha256', await readFile(resolveHostPath(files, name).here).catch(() => ''));
-      return { missing: missingFiles.map(({ name }) => name), sha256s, elsewhere };
+      return { missing: missingFiles.map(({ name }) => name), sha256s, elsewhere: namesOutsidePresets };
     },
     /** Reads the members from the data that a recovery has moved aside, or is about to. */
     async readOldMembers({ host, id }: Journal): Promise<readonly KnownMember[]> {
-      const { here } = resolveHostPath(files, host.dataDir);
-      const membersInOldData = await readKnownMembers(path.join(here, getRecoveryFolderNames(id).before));
-      const members = typeof membersInOldData === 'string' ? await readKnownMembers(here) : membersInOldData;
+      const { here: localDataDir } = resolveHostPath(files, host.dataDir);
+      const membersInOldData = await readKnownMembers(
+        path.join(localDataDir, getRecoveryFolderNames(id).before),
+      );
+      const members =
+        typeof membersInOldData === 'string' ? await readKnownMembers(localDataDir) : membersInOldData;
       return typeof members === 'string' ? [] : members;
     },
   };
@@ -139,7 +142,7 @@ function createRecoveryOperations(context: HostContext) {
     writePlanFile: (journal: Journal) => writePlanFile(files, journal),
     /** @returns where a database should be written: on etcd's own disk, which was checked for space */
     async placeDatabase(journal: Journal): Promise<string> {
-      await makeFolder(listDataAndWalFolders(files, journal.host)[0]!, journal.host);
+      await ensureFolderWithOwner(listDataAndWalFolders(files, journal.host)[0]!, journal.host);
       await removeTree(getIncomingFolder(journal));
       await mkdir(getIncomingFolder(journal), { mode: 0o700 });
       return path.join(getIncomingFolder(journal), 'db');
@@ -221,8 +224,10 @@ function createJoinOperations(context: HostContext) {
       await removeJournal(files);
       return updatedJoinState;
     },
-    addLearner: ({ via, member }: Change) => joining.addLearner(context, via, member),
-    promoteLearner: ({ via, member }: Change) => joining.promoteLearner(context, via, member),
+    addLearner: ({ via: healthyMember, member }: Change) =>
+      joining.addLearner(context, healthyMember, member),
+    promoteLearner: ({ via: healthyMember, member }: Change) =>
+      joining.promoteLearner(context, healthyMember, member),
     fetchAsLearner: ({ state, members }: { state: joining.JoinState; members: string }) =>
       joining.syncDataAsLearner(context, state, members),
     async startJoinedEtcd(state: joining.JoinState): Promise<void> {

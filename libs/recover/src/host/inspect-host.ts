@@ -34,7 +34,7 @@ export interface HostFacts {
 /** The state of a host's member. */
 export interface MemberState {
   /** The member's data, or the reason why it cannot be read. */
-  readonly data: Omit<MemberData, 'compare'> | string;
+  readonly data: Omit<MemberData, 'compareKeysWithSnapshot'> | string;
   /** The answers of the cluster's members. Undefined if none answers. */
   readonly cluster: ClusterProbe | undefined;
   /** How the member's keys differ from the snapshot's. Undefined if they were not compared. */
@@ -57,23 +57,24 @@ export async function inspectHost(
   const { files } = context;
   const journal = await readJournal(files);
   const joinState = readJoinState(files);
-  const isBusy = journal?.state === 'under way' || journal?.state === 'undoing';
-  const journalMember = isBusy || (options.isUndo && journal?.state === 'done') ? journal.host : undefined;
+  const isRecoveryOrUndoUnfinished = journal?.state === 'under way' || journal?.state === 'undoing';
+  const journalMember =
+    isRecoveryOrUndoUnfinished || (options.isUndo && journal?.state === 'done') ? journal.host : undefined;
   const foundMember = joinState?.host ?? journalMember ?? (await findMember(context, options));
   const facts = { hostname: hostname().toLowerCase(), journal, joinState };
   if (!('searched' in foundMember))
     return { ...facts, member: foundMember, role: 'member', searched: [], cause: undefined };
-  const cause = await explainMissingMember(files, options);
+  const noMemberExplanation = await explainMissingMember(files, options);
   return {
     ...facts,
     member: undefined,
-    role: await findRole(context),
+    role: await detectNonMemberHostRole(context),
     searched: foundMember.searched,
-    cause,
+    cause: noMemberExplanation,
   };
 }
 
-async function findRole({ files, signal }: HostContext): Promise<HostFacts['role']> {
+async function detectNonMemberHostRole({ files, signal }: HostContext): Promise<HostFacts['role']> {
   if ((await findApiServer(files)) !== undefined) return 'api-server';
   if (await existsOnHost(files, '/etc/kubernetes/kubelet.conf')) return 'worker';
   return runsOnHostItself(files) && (await runOnHost('kubeadm', ['version'], signal)).ok
@@ -90,20 +91,20 @@ export async function inspectMember(
   const { files, report, signal } = context;
   report.waitingFor("reading etcd's data");
   const peerAnswer = await fetchClusterInfoFromPeerPort(member.peerUrls, resolveTlsPaths(files, member.tls));
-  const isOwn = peerAnswer?.members.some(({ peerUrls }) =>
+  const isMemberListedByPeer = peerAnswer?.members.some(({ peerUrls }) =>
     peerUrls.some((url) => member.peerUrls.includes(url)),
   );
   const state = {
-    runningIn: isOwn === true ? peerAnswer?.clusterId : undefined,
+    runningIn: isMemberListedByPeer === true ? peerAnswer?.clusterId : undefined,
     cluster: await tryProbeCluster(context, member),
   };
   const memberData = await readHostMemberData(files, member);
   if (typeof memberData === 'string') return { ...state, data: memberData, differences: undefined };
   // The function is dropped so that the result can be sent over ssh.
-  const { compare, ...data } = memberData;
+  const { compareKeysWithSnapshot, ...data } = memberData;
   const differences =
     snapshot &&
-    (await compare(snapshot, signal).catch((error: unknown) => {
+    (await compareKeysWithSnapshot(snapshot, signal).catch((error: unknown) => {
       signal.throwIfAborted();
       // A snapshot that is corrupt or in cold storage must not block a recovery from the member.
       if (!isKlosetError(error)) throw error;
@@ -132,8 +133,8 @@ async function tryProbeCluster(
  */
 export async function chooseAddress(oldAddresses: readonly string[]): Promise<string> {
   const ownAddresses = listOwnAddresses();
-  const keptAddress = oldAddresses.find((address) => ownAddresses.includes(address));
-  if (keptAddress !== undefined) return keptAddress;
+  const reusableOldAddress = oldAddresses.find((address) => ownAddresses.includes(address));
+  if (reusableOldAddress !== undefined) return reusableOldAddress;
   const socket = createSocket(isIPv6(oldAddresses[0]!) ? 'udp6' : 'udp4');
   try {
     socket.connect(2380, oldAddresses[0]);

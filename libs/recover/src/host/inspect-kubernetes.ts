@@ -23,17 +23,18 @@ export async function inspectKubernetes(
 ): Promise<KubernetesFacts> {
   const readIfPresent = (file: string): Promise<Buffer | undefined> =>
     readFile(resolveHostPath(files, file).here).catch(() => undefined);
-  const authorities: Record<string, string> = {};
+  const caHashesByFile: Record<string, string> = {};
   for (const name of AUTHORITIES) {
     const certificate = await readIfPresent(`/${name}`);
-    if (certificate !== undefined) authorities[name] = hash('sha256', certificate);
+    if (certificate !== undefined) caHashesByFile[name] = hash('sha256', certificate);
   }
   const manifests = await Promise.all(member.manifests.map(readIfPresent));
-  const kubelet = member.kind === 'kubeadm' ? await runOnHost('kubelet', ['--version'], signal) : undefined;
+  const kubeletVersionResult =
+    member.kind === 'kubeadm' ? await runOnHost('kubelet', ['--version'], signal) : undefined;
   return {
     controlPlaneVersion: findControlPlaneVersion(manifests.flatMap((manifest) => manifest ?? [])),
-    kubeletVersion: /v(\d+\.\d+\.\d+)/.exec(kubelet?.stdout ?? '')?.[1],
-    authorities,
+    kubeletVersion: /v(\d+\.\d+\.\d+)/.exec(kubeletVersionResult?.stdout ?? '')?.[1],
+    authorities: caHashesByFile,
   };
 }
 

@@ -73,14 +73,14 @@ export async function syncDataAsLearner(
   state: JoinState,
   initialCluster: string,
 ): Promise<JoinState> {
-  const { host, id, etcd } = state;
-  const { ready } = getRecoveryFolderNames(id);
-  const stagedHost = withDataInSubfolder(host, ready);
+  const { host, id, etcd: etcdPath } = state;
+  const { ready: stagingFolderName } = getRecoveryFolderNames(id);
+  const stagedHost = withDataInSubfolder(host, stagingFolderName);
   const toLocalPath = (file: string): string => resolveHostPath(files, file).here;
   const folders = listDataAndWalFolders(files, host);
   for (const folder of folders) {
-    await removeTree(path.join(folder, ready));
-    await mkdir(path.join(folder, ready), { recursive: true, mode: 0o700 });
+    await removeTree(path.join(folder, stagingFolderName));
+    await mkdir(path.join(folder, stagingFolderName), { recursive: true, mode: 0o700 });
   }
   const flags = [
     ...[`--name=${host.name}`, `--data-dir=${toLocalPath(stagedHost.dataDir)}`],
@@ -91,14 +91,14 @@ export async function syncDataAsLearner(
     ...(host.peerFlags ?? []).map((flag) => flag.replace(/(?<=-file=).*/, toLocalPath)),
   ];
   report.waitingFor('the learner is fetching the data');
-  const failure = await runEtcdUntilReady(etcd, flags, signal);
-  if (failure !== undefined) {
-    throw new RecoverError('recover.host-failed', `etcd could not join the cluster: ${failure}`, {
+  const failureLogLine = await runEtcdUntilReady(etcdPath, flags, signal);
+  if (failureLogLine !== undefined) {
+    throw new RecoverError('recover.host-failed', `etcd could not join the cluster: ${failureLogLine}`, {
       advice: 'Check that the hosts reach each other on their peer URLs, then run the same command again.',
     });
   }
   for (const folder of folders)
-    if (host.owner !== undefined) await chownContents(path.join(folder, ready), host.owner);
+    if (host.owner !== undefined) await chownContents(path.join(folder, stagingFolderName), host.owner);
   return writeJoinState(files, { ...state, stage: 'fetched' });
 }
 

@@ -39,13 +39,13 @@ export async function stageReplacements(
  */
 async function withCurrentRuntimeEndpoint(files: HostFiles, config: Uint8Array): Promise<Uint8Array> {
   const currentConfig = await readIfExists(resolveHostPath(files, `/${KUBELET_CONFIG}`).here);
-  const [setting] = RUNTIME_ENDPOINT.exec(currentConfig?.toString() ?? '') ?? [];
-  if (setting === undefined) return config;
+  const [runtimeEndpointLine] = RUNTIME_ENDPOINT.exec(currentConfig?.toString() ?? '') ?? [];
+  if (runtimeEndpointLine === undefined) return config;
   const text = Buffer.from(config).toString();
   return Buffer.from(
     RUNTIME_ENDPOINT.test(text)
-      ? text.replace(RUNTIME_ENDPOINT, () => setting)
-      : `${text.trimEnd()}\n${setting}`,
+      ? text.replace(RUNTIME_ENDPOINT, () => runtimeEndpointLine)
+      : `${text.trimEnd()}\n${runtimeEndpointLine}`,
   );
 }
 

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
-import { plural } from '@etcd-kloset/errors';
+import { formatCountWithNoun } from '@etcd-kloset/errors';
 import { type HostFiles } from '@etcd-kloset/hosts';
 import {
   type AttachedFile,
@@ -78,7 +78,7 @@ export async function restoreAttachedFiles(
   await writeStateFile(context.files, RESTORED_FILES_RECORD, `${JSON.stringify(record, undefined, 2)}\n`);
   const restoredFiles = await restoreHostFiles(missing, root);
   if (restoredFiles.length > 0)
-    context.report.note(`restored ${plural(restoredFiles.length, 'attached file')}`);
+    context.report.note(`restored ${formatCountWithNoun(restoredFiles.length, 'attached file')}`);
 }
 
 /**

@@ -44,7 +44,7 @@ async function prepareRestoreFolders(
   name: string,
 ): Promise<{ dataDir: string; walDir: string | undefined; name: string }> {
   const folders = listDataAndWalFolders(files, member);
-  for (const folder of folders) await makeFolder(folder, member);
+  for (const folder of folders) await ensureFolderWithOwner(folder, member);
   const [dataDir, walDir] = folders.map((folder) => path.join(folder, name));
   for (const folder of folders) await removePartialRestore(folder, name);
   const nestedWalDir = findNestedWalDir(files, member);
@@ -73,7 +73,7 @@ function withFolderOwner(plan: FileRestorePlan, { owner }: RecoverableMember): F
   return { ...plan, dataDir: { ...plan.dataDir, owner }, walDir: plan.walDir && { ...plan.walDir, owner } };
 }
 
-export async function makeFolder(folder: string, { owner }: RecoverableMember): Promise<void> {
+export async function ensureFolderWithOwner(folder: string, { owner }: RecoverableMember): Promise<void> {
   if (await isFolder(folder)) return;
   await mkdir(folder, { recursive: true, mode: 0o700 });
   if (owner !== undefined) await lchown(folder, owner.uid, owner.gid);

@@ -98,8 +98,12 @@ const UNDO_STEPS = {
     const { journal } = request;
     if (!journal.done.includes('stop')) return;
     await stop(context, request);
-    const { before: preRecoveryFolder, bumped } = getRecoveryFolderNames(journal.id);
-    await moveIntoPlace(context, journal, journal.undoPlan === undefined ? preRecoveryFolder : bumped);
+    const { before: preRecoveryFolder, bumped: bumpedDataFolder } = getRecoveryFolderNames(journal.id);
+    await moveIntoPlace(
+      context,
+      journal,
+      journal.undoPlan === undefined ? preRecoveryFolder : bumpedDataFolder,
+    );
     await restoreReplacedFiles(context.files, journal);
   },
   files: async (context, { journal }): Promise<undefined> => {

@@ -12,7 +12,7 @@ export interface UnreachableHost {
 
 export interface ConnectedHosts<Operations> {
   /** The connected hosts, in the order given. There is at least one. `name` is the ssh destination. */
-  readonly hosts: readonly { readonly name: string; readonly run: Operations }[];
+  readonly hosts: readonly { readonly name: string; readonly operations: Operations }[];
   readonly unreachable: readonly UnreachableHost[];
 }
 

@@ -1,5 +1,5 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { KlosetError, shellCommand } from '@etcd-kloset/errors';
+import { KlosetError, formatShellCommand } from '@etcd-kloset/errors';
 import { getNohupSpawnOptions } from '@etcd-kloset/snapshot-io';
 import { RecoverError } from '../errors.ts';
 import { type HostReport } from '../host-context.ts';
@@ -53,7 +53,7 @@ export class SshConnection<Operations extends object> {
   /** The destination as the operator wrote it. */
   readonly name: string;
   /** Each call runs on the host. It rejects with `recover.connection-lost` if the session ends. */
-  readonly run: Operations;
+  readonly operations: Operations;
   readonly #options: ConnectOptions;
   readonly #ssh: ChildProcessWithoutNullStreams;
   readonly #reader: FrameReader;
@@ -79,9 +79,9 @@ export class SshConnection<Operations extends object> {
     this.#ssh.on('error', (error) => (this.#stderr += `\ncannot run ssh: ${error.message}`));
     this.#exitCode = new Promise((resolve) => this.#ssh.on('close', resolve));
     this.#reader = new FrameReader(this.#ssh.stdout);
-    this.run = new Proxy({} as Operations, {
+    this.operations = new Proxy({} as Operations, {
       get: (_, operation: string) => (argument: unknown) =>
-        options.waits.waitFor(name, this.#call(operation, argument)),
+        options.waits.trackHostWork(name, this.#call(operation, argument)),
     });
   }
 
@@ -115,20 +115,20 @@ export class SshConnection<Operations extends object> {
       this.#ssh.stdin.write(typeof input === 'string' ? `${input}\n` : input);
       return this.#readHandshakeAnswer(advice);
     };
-    const login = sendInput(
+    const platformAnswerPromise = sendInput(
       `echo "${MARKER}$(uname -sm)"`,
       'Log in as root, or as a user who may use sudo without a password.',
     );
     const platform = await (mayPrompt
-      ? waits.pauseFor(login)
-      : waits.waitFor(name, login, 'no answer to ssh yet'));
+      ? waits.muteDuringPrompt(platformAnswerPromise)
+      : waits.trackHostWork(name, platformAnswerPromise, 'no answer to ssh yet'));
     const installation = installProgram(
       { name, send: sendInput, note: report.note },
       await findProgram(platform),
       hostRoot,
     );
-    const folder = await waits.waitFor(name, installation, 'copying the program');
-    const agentCommandLine = shellCommand([
+    const folder = await waits.trackHostWork(name, installation, 'copying the program');
+    const agentCommandLine = formatShellCommand([
       `${folder}/lib/node`,
       `${folder}/lib/etcd-kloset.js`,
       agentCommand,
@@ -138,7 +138,7 @@ export class SshConnection<Operations extends object> {
     // Extend PATH, because under sudo or in a non-login shell it can lack the folders of kubeadm and ctr.
     const startAgentScript = `PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; unset NODE_OPTIONS; exec ${agentCommandLine}`;
     if (
-      (await waits.waitFor(name, sendInput(startAgentScript, USE_RELEASE_ARCHIVE))) !==
+      (await waits.trackHostWork(name, sendInput(startAgentScript, USE_RELEASE_ARCHIVE))) !==
       `${AGENT_GREETING} ${PROTOCOL}`
     ) {
       throw new RecoverError(
@@ -198,7 +198,7 @@ export class SshConnection<Operations extends object> {
   #handleReply(reply: Reply): void {
     if ('report' in reply) {
       const { report, waits } = this.#options;
-      if (reply.report === 'waitingFor') waits.describeWait(this.name, reply.text);
+      if (reply.report === 'waitingFor') waits.setWaitSubject(this.name, reply.text);
       else report[reply.report](`${this.name}: ${reply.text}`);
       return;
     }

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { formatBytes, shellCommand } from '@etcd-kloset/errors';
+import { formatBytes, formatShellCommand } from '@etcd-kloset/errors';
 import { RecoverError } from '../errors.ts';
 import { PROGRAM_BYTES, PROGRAM_FOLDERS, RESERVED_BYTES } from '../host-folders.ts';
 import { MARKER } from './message-frames.ts';
@@ -57,14 +57,14 @@ export async function installProgram(
 
 /** Returns a shell script that prints `installed`, the free space in kB, or why the folder cannot be used. */
 function buildFolderProbeScript(parentPath: string, folderPath: string): string {
-  const [parent, folder] = [shellCommand([parentPath]), shellCommand([folderPath])];
-  const probe = `${parent}/probe-$$`;
+  const [parent, folder] = [formatShellCommand([parentPath]), formatShellCommand([folderPath])];
+  const probeFile = `${parent}/probe-$$`;
   return [
-    `if ! { mkdir -p -m 700 ${parent} && touch ${probe} && chmod 700 ${probe}; } 2>/dev/null; then answer='is not writable'`,
-    `elif ! ${probe} 2>/dev/null; then answer='is mounted with noexec'`,
+    `if ! { mkdir -p -m 700 ${parent} && touch ${probeFile} && chmod 700 ${probeFile}; } 2>/dev/null; then answer='is not writable'`,
+    `elif ! ${probeFile} 2>/dev/null; then answer='is mounted with noexec'`,
     `elif ${buildIsInstalledShellTest(folder)}; then answer=installed`,
     `else answer=$(df -Pk ${parent} | awk 'NR == 2 { print $4 }'); fi`,
-    `rm -f ${probe}; rmdir ${parent} 2>/dev/null; echo "${MARKER}$answer"`,
+    `rm -f ${probeFile}; rmdir ${parent} 2>/dev/null; echo "${MARKER}$answer"`,
   ].join('; ');
 }
 
@@ -82,18 +82,21 @@ async function copyProgram(
   folderPath: string,
 ): Promise<void> {
   const programsPath = path.posix.dirname(folderPath);
-  const [programs, folder] = [shellCommand([programsPath]), shellCommand([folderPath])];
-  const temporaryFolder = `${programs}/new-$$`;
+  const [quotedProgramsFolder, folder] = [
+    formatShellCommand([programsPath]),
+    formatShellCommand([folderPath]),
+  ];
+  const temporaryFolder = `${quotedProgramsFolder}/new-$$`;
   const advice = 'Make sure that tar and gzip are installed.';
   note(`${name}: copying the program to ${programsPath}`);
   const bytes = await program.read();
-  const unpack = `head -c ${bytes.length} | tar -xzf - -C ${temporaryFolder} --no-same-owner --strip-components=1`;
-  const removeUnused = `for each in ${programs}/*; do case $each in ${programs}/new-*) kill -0 "\${each##*-}" 2>/dev/null ;; ${folder}) ${buildIsInstalledShellTest(folder)} ;; *) false ;; esac || rm -rf "$each"; done`;
-  const publish = `{ [ -d ${folder} ] || mv ${temporaryFolder} ${folder}; } && rm -rf ${temporaryFolder}`;
-  const install = `${removeUnused} && mkdir -p ${temporaryFolder} && echo ${MARKER}send && ${unpack} && sync -f ${temporaryFolder} && ${publish}`;
-  const discard = `rm -rf ${temporaryFolder}; rmdir ${programs} 2>/dev/null`;
+  const unpackCommand = `head -c ${bytes.length} | tar -xzf - -C ${temporaryFolder} --no-same-owner --strip-components=1`;
+  const removeUnusedCommand = `for each in ${quotedProgramsFolder}/*; do case $each in ${quotedProgramsFolder}/new-*) kill -0 "\${each##*-}" 2>/dev/null ;; ${folder}) ${buildIsInstalledShellTest(folder)} ;; *) false ;; esac || rm -rf "$each"; done`;
+  const moveIntoPlaceCommand = `{ [ -d ${folder} ] || mv ${temporaryFolder} ${folder}; } && rm -rf ${temporaryFolder}`;
+  const installCommand = `${removeUnusedCommand} && mkdir -p ${temporaryFolder} && echo ${MARKER}send && ${unpackCommand} && sync -f ${temporaryFolder} && ${moveIntoPlaceCommand}`;
+  const cleanupCommand = `rm -rf ${temporaryFolder}; rmdir ${quotedProgramsFolder} 2>/dev/null`;
   await send(
-    `mask=$(umask); umask 077; ${install} && umask $mask && echo ${MARKER}done || { ${discard}; exit 1; }`,
+    `mask=$(umask); umask 077; ${installCommand} && umask $mask && echo ${MARKER}done || { ${cleanupCommand}; exit 1; }`,
     advice,
   );
   await send(bytes, advice);

@@ -28,13 +28,13 @@ export interface AgentOptions extends Pick<HostContext, 'files' | 'signal'> {
 /** Serves the requests of the operator's machine until the connection ends or its pings stop. */
 export async function serveAgent(
   createOperations: (context: HostContext) => AgentOperations,
-  { files, input, output, describeFailure, signal: interrupt }: AgentOptions,
+  { files, input, output, describeFailure, signal: interruptSignal }: AgentOptions,
 ): Promise<void> {
   const sendReply = (reply: Reply): void => {
     for (const part of encodeFrame(reply)) output.write(part);
   };
-  const shutdown = new AbortController();
-  const signal = AbortSignal.any([interrupt, shutdown.signal]);
+  const shutdownController = new AbortController();
+  const signal = AbortSignal.any([interruptSignal, shutdownController.signal]);
   const reader = new FrameReader(input);
   const operations = createOperations({
     files,
@@ -63,7 +63,7 @@ export async function serveAgent(
   };
   output.write(`${MARKER}${AGENT_GREETING} ${PROTOCOL}\n`);
   await Promise.race([serveRequests(), waitForHeartbeatTimeout(reader, signal)]);
-  shutdown.abort();
+  shutdownController.abort();
   await Promise.race([Promise.all(runningCalls), sleep(GRACE_MS)]);
 }
 

@@ -81,8 +81,8 @@ export async function sendFile(
   tuneGcForStreaming();
   await Promise.all(destinations.map(({ host, file }) => host.beginFile({ file, mode })));
   const sendBlock = async ({ offset, bytes }: Block): Promise<void> => {
-    const block = await compress(bytes);
-    await Promise.all(destinations.map(({ host }) => host.writeBlock({ offset, block })));
+    const compressedBlock = await compress(bytes);
+    await Promise.all(destinations.map(({ host }) => host.writeBlock({ offset, block: compressedBlock })));
   };
   const pendingSends: Promise<void>[] = [];
   for await (const block of cutIntoBlocks(parts)) {

@@ -32,16 +32,16 @@ export async function compareAttachmentsWithHost(
   files: readonly AttachedFile[],
   root: string,
 ): Promise<HostFiles> {
-  const hostFiles: HostFiles = { missing: [], different: [], present: [], elsewhere: [] };
+  const comparison: HostFiles = { missing: [], different: [], present: [], elsewhere: [] };
   for (const file of files.filter(({ wholePath }) => wholePath === true)) {
     const hostContentOrStatus = isInPresetLocation(file) ? await readHostFile(root, file.name) : 'elsewhere';
-    if (hostContentOrStatus === 'elsewhere') hostFiles.elsewhere.push(file.name);
-    else if (hostContentOrStatus === 'nothing') hostFiles.missing.push(file);
+    if (hostContentOrStatus === 'elsewhere') comparison.elsewhere.push(file.name);
+    else if (hostContentOrStatus === 'nothing') comparison.missing.push(file);
     else if (hostContentOrStatus !== 'no file' && hostContentOrStatus.equals(file.bytes))
-      hostFiles.present.push(file.name);
-    else hostFiles.different.push(file.name);
+      comparison.present.push(file.name);
+    else comparison.different.push(file.name);
   }
-  return hostFiles;
+  return comparison;
 }
 
 /** Whether a recovery may write this file: both the file and its link target must be in a preset location. */

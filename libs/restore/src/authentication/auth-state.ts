@@ -78,7 +78,7 @@ export function matchesLiveAuthRevision(storedState: AuthState | undefined, live
  * @param source undefined restores no users, and leaves authentication off
  * @throws SnapshotOperationError `restore.opaque`
  */
-export async function withUsersOf(
+export async function withAuthFromSnapshot(
   snapshot: OpenedSnapshot,
   source: OpenedSnapshot | undefined,
 ): Promise<OpenedSnapshot> {

@@ -28,7 +28,7 @@ export interface AuthenticationPlan {
   /** Whether the restored cluster has authentication enabled. It is unknown for an opaque snapshot. */
   readonly enabled?: boolean | undefined;
   readonly live: LiveAuthState['status'];
-  /** The id of the snapshot to pass to `withUsersOf`, or `none`. It is absent if the base snapshot keeps its users. */
+  /** The id of the snapshot to pass to `withAuthFromSnapshot`, or `none`. It is absent if the base snapshot keeps its users. */
   readonly usersFrom?: string | undefined;
   /** Set if no snapshot has the live users yet. The caller must back the destination up, and plan again. */
   readonly needsBackup: boolean;
@@ -57,44 +57,48 @@ const MAX_USER_NAMES_SHOWN = 5;
  */
 export async function planAuthentication(
   snapshot: OpenedSnapshot,
-  { users, destination, live }: AuthenticationRequest,
+  { users: usersMode, destination, live: liveAuthState }: AuthenticationRequest,
 ): Promise<AuthenticationPlan> {
-  const sharedFields = { live: live.status, needsBackup: false };
-  if (users === 'none') {
+  const sharedFields = { live: liveAuthState.status, needsBackup: false };
+  if (usersMode === 'none') {
     const warnings = [
       'authentication is turned off, so every client that can connect can read and write all keys',
     ];
     return { ...sharedFields, enabled: false, usersFrom: 'none', summary: 'none, as requested', warnings };
   }
   const base = { id: snapshot.summary.id, state: await readAuthState(snapshot) };
-  const isAuthOffDespiteUsers = live.status === 'disabled' && live.users.length > 0;
+  const isAuthOffDespiteUsers = liveAuthState.status === 'disabled' && liveAuthState.users.length > 0;
   const newerSnapshotWithUsers = isAuthOffDespiteUsers
     ? undefined
     : await findNewerSnapshotWithUsers(destination, base.id);
-  const usersSource = newerSnapshotWithUsers?.state?.enabled === true ? newerSnapshotWithUsers : base;
-  const source = users === 'current' && base.state !== undefined ? usersSource : base;
+  const newestUsersSource = newerSnapshotWithUsers?.state?.enabled === true ? newerSnapshotWithUsers : base;
+  const restoredUsersSource = usersMode === 'current' && base.state !== undefined ? newestUsersSource : base;
   const needsBackup =
-    users === 'current' && live.status === 'enabled' && !matchesLiveAuthRevision(source.state, live);
-  const keepsLiveUsers = users === 'current' && live.status === 'enabled';
-  const isEnabled = keepsLiveUsers || source.state?.enabled;
-  const liveUsers = 'users' in live && live.status === 'enabled' ? live.users : undefined;
+    usersMode === 'current' &&
+    liveAuthState.status === 'enabled' &&
+    !matchesLiveAuthRevision(restoredUsersSource.state, liveAuthState);
+  const keepsLiveUsers = usersMode === 'current' && liveAuthState.status === 'enabled';
+  const willAuthBeEnabled = keepsLiveUsers || restoredUsersSource.state?.enabled;
+  const liveUsers =
+    'users' in liveAuthState && liveAuthState.status === 'enabled' ? liveAuthState.users : undefined;
   const warnings = [
-    ...(users === 'current'
-      ? listOmittedUserWarnings(listUsers(base), liveUsers ?? listUsers(source))
-      : listRevertedUserWarnings(base, liveUsers ?? listUsers(usersSource))),
-    ...listAuthSettingWarnings(live, isEnabled, source),
+    ...(usersMode === 'current'
+      ? listOmittedUserWarnings(listUsers(base), liveUsers ?? listUsers(restoredUsersSource))
+      : listRevertedUserWarnings(base, liveUsers ?? listUsers(newestUsersSource))),
+    ...listAuthSettingWarnings(liveAuthState, willAuthBeEnabled, restoredUsersSource),
   ];
   return {
     ...sharedFields,
-    enabled: isEnabled,
+    enabled: willAuthBeEnabled,
     needsBackup,
-    usersFrom: source === base ? undefined : source.id,
+    usersFrom: restoredUsersSource === base ? undefined : restoredUsersSource.id,
     summary: keepsLiveUsers
       ? 'the live users, roles and passwords are kept; authentication stays on'
-      : describeRestoredAuthState(source),
+      : describeRestoredAuthState(restoredUsersSource),
     warnings,
     refusal:
-      isEnabled === false && (live.status === 'enabled' || usersSource.state?.enabled === true)
+      willAuthBeEnabled === false &&
+      (liveAuthState.status === 'enabled' || newestUsersSource.state?.enabled === true)
         ? `Authentication is enabled in the cluster, but not in the snapshot ${base.id}, so the restore would turn it off.`
         : undefined,
   };
@@ -137,8 +141,11 @@ function listAuthSettingWarnings(
   ];
 }
 
-function listOmittedUserWarnings(inBase: readonly string[], restored: readonly string[]): string[] {
-  const omittedUsers = inBase.filter((name) => !restored.includes(name));
+function listOmittedUserWarnings(
+  baseSnapshotUsers: readonly string[],
+  restored: readonly string[],
+): string[] {
+  const omittedUsers = baseSnapshotUsers.filter((name) => !restored.includes(name));
   return omittedUsers.length === 0
     ? []
     : [

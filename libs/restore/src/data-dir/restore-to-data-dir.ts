@@ -62,10 +62,10 @@ export async function restoreFileToDataDir(
   observer: Observer & { readonly signal?: AbortSignal | undefined } = {},
 ): Promise<void> {
   const { dataDir, walDir, tool } = plan;
-  const folders: string[] = [];
+  const temporaryFolders: string[] = [];
   const trackForCleanup = async (folder: Promise<string>): Promise<string> => {
-    folders.push(await folder);
-    return folders.at(-1)!;
+    temporaryFolders.push(await folder);
+    return temporaryFolders.at(-1)!;
   };
   try {
     observer.note?.(`${tool.program} ${tool.version} is creating the data directory`);
@@ -100,7 +100,7 @@ export async function restoreFileToDataDir(
       }),
     );
   } finally {
-    for (const folder of folders) await removeTree(folder);
+    for (const folder of temporaryFolders) await removeTree(folder);
   }
 }
 

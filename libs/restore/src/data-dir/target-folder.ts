@@ -2,7 +2,7 @@ import { lchown, lstat, readdir, realpath, rename, stat, statfs } from 'node:fs/
 import path from 'node:path';
 import { type Observer, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { chownContents, removeTree, syncFolder } from '../symlink-safe-folders.ts';
-import { createPlaintextFolder, removeLeftovers } from '../temporary-plaintext.ts';
+import { createPlaintextFolder, removeAbandonedTemporaryFiles } from '../temporary-plaintext.ts';
 
 /** A folder that a restore writes into. It is either empty or does not exist yet. */
 export interface TargetFolder {
@@ -161,8 +161,8 @@ export async function createSnapshotTempFolder(
 ): Promise<string> {
   const parentFolder = path.dirname(folder);
   if (!exists) return createPrivateFolder(parentFolder);
-  const parentFreeBytes = await freeBytes(parentFolder);
-  if (parentFreeBytes < bytes && parentFreeBytes < (await freeBytes(folder)))
+  const parentFreeBytes = await readFreeDiskBytes(parentFolder);
+  if (parentFreeBytes < bytes && parentFreeBytes < (await readFreeDiskBytes(folder)))
     return createPrivateFolder(folder);
   try {
     return await createPrivateFolder(parentFolder);
@@ -172,7 +172,7 @@ export async function createSnapshotTempFolder(
   }
 }
 
-async function freeBytes(folder: string): Promise<number> {
+async function readFreeDiskBytes(folder: string): Promise<number> {
   const { bavail, bsize } = await statfs(folder);
   return bavail * bsize;
 }
@@ -202,7 +202,7 @@ export async function removeLeftoverFolders(
     if (folder.exists) candidateFolders.add(folder.path);
   }
   for (const folder of candidateFolders)
-    await removeLeftovers(folder, (name) => name.startsWith(WORK_PREFIX), observer);
+    await removeAbandonedTemporaryFiles(folder, (name) => name.startsWith(WORK_PREFIX), observer);
 }
 
 /**
@@ -223,7 +223,7 @@ export async function moveStagedIntoTarget(
   if (owner !== undefined) await chownStaged(owner, staged, to);
   // Move the database last, because an etcd that finds a database without its log would start a new log.
   const names = exists
-    ? (await readdir(staged)).sort((a, b) => installOrder(a) - installOrder(b))
+    ? (await readdir(staged)).sort((a, b) => rankMemberFolderLast(a) - rankMemberFolderLast(b))
     : undefined;
   const movedPaths: string[] = [];
   const undoMoves = async (): Promise<void> => {
@@ -255,7 +255,7 @@ export async function moveStagedIntoTarget(
   return undoMoves;
 }
 
-function installOrder(name: string): number {
+function rankMemberFolderLast(name: string): number {
   return name === 'member' ? 1 : 0;
 }
 

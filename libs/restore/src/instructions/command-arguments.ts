@@ -1,4 +1,4 @@
-import { shellCommand } from '@etcd-kloset/errors';
+import { formatShellCommand } from '@etcd-kloset/errors';
 import { STORAGE_BACKENDS, type StorageKind } from '@etcd-kloset/storage/backends';
 
 /** Describes a store for commands that will run on other machines. */
@@ -44,7 +44,7 @@ export interface RestorePointChoice {
   readonly reference?: string | undefined;
 }
 
-export function restorePointArguments({ revision, time }: RestorePointChoice): readonly string[] {
+export function buildRestorePointArguments({ revision, time }: RestorePointChoice): readonly string[] {
   if (time !== undefined) return ['--time', time === 'now' ? time : time.toISOString()];
   return revision === undefined ? [] : ['--revision', String(revision)];
 }
@@ -53,6 +53,6 @@ export function restorePointArguments({ revision, time }: RestorePointChoice): r
 export function listStoreAccessSetupCommands({ kind, endpoint }: StoreDescription): string[] {
   return [
     ...STORAGE_BACKENDS[kind].signInCommands,
-    ...(endpoint === undefined ? [] : [shellCommand(['export', `AWS_ENDPOINT_URL=${endpoint}`])]),
+    ...(endpoint === undefined ? [] : [formatShellCommand(['export', `AWS_ENDPOINT_URL=${endpoint}`])]),
   ];
 }

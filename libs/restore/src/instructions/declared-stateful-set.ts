@@ -31,10 +31,10 @@ export function findDeclaredStatefulSet({
   // k0smotron's peer URLs omit the namespace, but the endpoint that the backup read has it.
   const namespace = firstPod.namespace ?? parsePodUrl(etcd.endpoint ?? '')?.namespace;
   // The cluster's name is `[MANAGEMENT.]NAMESPACE.NAME`, and NAME can contain dots.
-  const prefixes = cluster.split('.').slice(0, -1);
-  if (namespace === undefined || !prefixes.slice(0, 2).includes(namespace)) return undefined;
+  const leadingNameParts = cluster.split('.').slice(0, -1);
+  if (namespace === undefined || !leadingNameParts.slice(0, 2).includes(namespace)) return undefined;
   return {
-    management: prefixes[0] === namespace ? undefined : prefixes[0],
+    management: leadingNameParts[0] === namespace ? undefined : leadingNameParts[0],
     namespace,
     statefulSet: firstPod.set,
   };

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { type HostMember } from '@etcd-kloset/hosts';
-import { shellCommand } from '@etcd-kloset/snapshot-io';
+import { formatShellCommand } from '@etcd-kloset/snapshot-io';
 
 /** The snapshot that the distribution's own tool will restore. */
 interface HandedSnapshot {
@@ -85,14 +85,14 @@ function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapsho
     title: extraArguments.length === 0 ? 'Reset the cluster to this server' : 'Restore the snapshot',
     on: 'first',
     where: THIS_SERVER,
-    command: shellCommand([program, 'server', ...dataDirFlags, '--cluster-reset', ...extraArguments]),
+    command: formatShellCommand([program, 'server', ...dataDirFlags, '--cluster-reset', ...extraArguments]),
     why: `${name} makes this server the only member, reports that it can be restarted without the flag, and exits. It refuses to run while its configuration has a 'server:' line, so remove that line temporarily.`,
   });
   // etcd and the API server are part of the K3s process. In RKE2 they are pods, which survive when its unit
   // stops.
   const stopCommand = isK3s
     ? 'systemctl stop k3s'
-    : shellCommand([
+    : formatShellCommand([
         ...(dataDirFlags.length === 0 ? [] : ['env', `RKE2_DATA_DIR=${dataDir}`]),
         'rke2-killall.sh',
       ]);
@@ -119,7 +119,7 @@ function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapsho
       title: 'Move the old data aside',
       on: 'others',
       where: OTHER_SERVERS,
-      command: shellCommand(['mv', databaseDir, `${databaseDir}.before-${id}`]),
+      command: formatShellCommand(['mv', databaseDir, `${databaseDir}.before-${id}`]),
       why: 'A server can join as a new member only without its old data. Never do this on the server that was restored.',
     },
     {
@@ -216,14 +216,14 @@ async function hasPre418OpenshiftScripts(hostHasFile: (file: string) => Promise<
  */
 function buildOpenshiftProcedure({ id, time }: HandedSnapshot, isPre418Release: boolean): Handover {
   // Use the timestamp format of cluster-backup.sh: 2026-01-02_030405.
-  const stamp = time.slice(0, 19).replace('T', '_').replaceAll(':', '');
+  const fileNameTimestamp = time.slice(0, 19).replace('T', '_').replaceAll(':', '');
   const folder = `/home/core/etcd-kloset-${id}`;
   return {
     folder,
-    file: `snapshot_${stamp}.db`,
+    file: `snapshot_${fileNameTimestamp}.db`,
     needs: [
       {
-        path: `${folder}/static_kuberesources_${stamp}.tar.gz`,
+        path: `${folder}/static_kuberesources_${fileNameTimestamp}.tar.gz`,
         what: 'the static pod resources from the same time and OpenShift release, as cluster-backup.sh writes them',
       },
       {

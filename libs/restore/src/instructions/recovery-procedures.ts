@@ -1,5 +1,5 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { shellCommand } from '@etcd-kloset/snapshot-io';
+import { formatShellCommand } from '@etcd-kloset/snapshot-io';
 import { formatInitialCluster } from '../data-dir/initial-cluster.ts';
 import { type RecoveredDistribution } from './detect-distribution.ts';
 import {
@@ -10,7 +10,7 @@ import {
 import {
   listStoreAccessSetupCommands,
   type RestorePointChoice,
-  restorePointArguments,
+  buildRestorePointArguments,
   buildStoreAndKeyArguments,
   type StoreDescription,
 } from './command-arguments.ts';
@@ -130,8 +130,9 @@ function buildCommands({ id, cluster }: SnapshotSummary, store: StoreDescription
   const { reference = id } = choices;
   const storeFlags = buildStoreAndKeyArguments(store);
   const clusterFlags = [...storeFlags, '--cluster', cluster];
-  const pointArguments = restorePointArguments(choices);
-  const formatCommand = (...words: readonly string[]): string => shellCommand(['etcd-kloset', ...words]);
+  const pointArguments = buildRestorePointArguments(choices);
+  const formatCommand = (...words: readonly string[]): string =>
+    formatShellCommand(['etcd-kloset', ...words]);
   return {
     snapshots: formatCommand('snapshots', ...clusterFlags),
     recover: (...extraArguments: readonly string[]) =>

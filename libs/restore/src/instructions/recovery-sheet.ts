@@ -20,7 +20,7 @@ export function formatRecoverySheet(
     cluster,
     ...keyOption,
   };
-  const ssh = hosts.join(',') || 'HOST1,HOST2,HOST3';
+  const sshHostList = hosts.join(',') || 'HOST1,HOST2,HOST3';
   const ownerKeyNames = ownerKeys.flatMap(({ name, opensWith }) =>
     (opensWith === 'identity') === hasIdentity ? name : [],
   );
@@ -53,13 +53,13 @@ export function formatRecoverySheet(
         ]
       : []),
     '2. Recover the hosts that run etcd. The command shows its plan, and asks before it changes anything:',
-    ...indent([suggestCommand('recover', [], { ssh, ...storeAccessOptions })]),
+    ...indent([suggestCommand('recover', [], { ssh: sshHostList, ...storeAccessOptions })]),
     '   - With continuous backup, add --time now to include the writes after the newest snapshot.',
     '   - If the hosts are lost, name new ones that have kubeadm, the kubelet and a container runtime.',
     '     Point the load balancer at them first.',
     '   - To return to an earlier state, add --time TIME. To roll back `kubeadm upgrade`, also add --restore-manifests.',
     '   - On k3s, RKE2 and OpenShift, run it on one control-plane host, without --ssh. It prints the remaining steps.',
     '3. If the result is wrong, return to the data from before the recovery:',
-    ...indent([suggestCommand('recover', [], { ssh, undo: true })]),
+    ...indent([suggestCommand('recover', [], { ssh: sshHostList, undo: true })]),
   ].join('\n');
 }

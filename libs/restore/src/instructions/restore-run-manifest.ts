@@ -70,11 +70,15 @@ export function listRestoreRunProcedures(
   ];
 }
 
-function listRestoreRunSteps(name: string, manifest: string, { management, namespace }: DeclaredStatefulSet) {
+function listRestoreRunSteps(
+  name: string,
+  manifest: string,
+  { management: managementCluster, namespace }: DeclaredStatefulSet,
+) {
   const kubectl = `kubectl --namespace ${namespace}`;
-  const run = `restorerun/${name}`;
-  const user = `"$(kubectl auth whoami --output 'jsonpath={.status.userInfo.username}')"`;
-  const locationPhrase = management === undefined ? 'that runs this etcd' : management;
+  const restoreRunRef = `restorerun/${name}`;
+  const usernameShellExpression = `"$(kubectl auth whoami --output 'jsonpath={.status.userInfo.username}')"`;
+  const locationPhrase = managementCluster === undefined ? 'that runs this etcd' : managementCluster;
   return [
     {
       title: 'Create the RestoreRun',
@@ -84,21 +88,21 @@ function listRestoreRunSteps(name: string, manifest: string, { management, names
     {
       title: 'Read the plan',
       command: [
-        `${kubectl} wait ${run} --for=condition=Planned --timeout=5m`,
-        `${kubectl} get ${run} --output 'jsonpath={.status.plan.summary}'`,
+        `${kubectl} wait ${restoreRunRef} --for=condition=Planned --timeout=5m`,
+        `${kubectl} get ${restoreRunRef} --output 'jsonpath={.status.plan.summary}'`,
       ].join('\n'),
-      next: `The controller finds the clients of etcd and lists them in the plan. Check them and the restore point. If no plan appears, \`${kubectl} describe ${run}\` shows why.`,
+      next: `The controller finds the clients of etcd and lists them in the plan. Check them and the restore point. If no plan appears, \`${kubectl} describe ${restoreRunRef}\` shows why.`,
     },
     {
       title: 'Approve the plan',
-      command: `${kubectl} annotate --overwrite ${run} etcd-kloset.io/approved-plan=PLAN_ID etcd-kloset.io/approved-by=${user}`,
+      command: `${kubectl} annotate --overwrite ${restoreRunRef} etcd-kloset.io/approved-plan=PLAN_ID etcd-kloset.io/approved-by=${usernameShellExpression}`,
       next: 'Replace PLAN_ID with the id of the plan. The controller then restores the cluster, and stops etcd and its clients to switch the volumes.',
     },
     {
       title: 'Wait for the result',
       command: [
-        `${kubectl} wait ${run} --for=jsonpath='{.status.finishedAt}' --timeout=1h`,
-        `${kubectl} wait ${run} --for=condition=Complete --timeout=0`,
+        `${kubectl} wait ${restoreRunRef} --for=jsonpath='{.status.finishedAt}' --timeout=1h`,
+        `${kubectl} wait ${restoreRunRef} --for=condition=Complete --timeout=0`,
       ].join('\n'),
       next: 'The second command fails unless the restore succeeded.',
     },

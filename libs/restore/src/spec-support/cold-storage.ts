@@ -73,8 +73,8 @@ export function withSimulatedColdStorage(
   function createColdAccess(): ColdObjects {
     return {
       chunkClass: 'GLACIER',
-      isReadable: (storageClass) => storageClass === undefined || storageClass === 'GLACIER_IR',
-      async warmth(name) {
+      isAlwaysReadableClass: (storageClass) => storageClass === undefined || storageClass === 'GLACIER_IR',
+      async getRetrievalState(name) {
         if ((await real.stat(name)) === undefined) return undefined;
         const warmth = readRetrievalState(name);
         const state = states.get(name);

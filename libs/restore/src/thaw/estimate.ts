@@ -1,6 +1,11 @@
 import { type ThawTier, type ThawParameters } from '@etcd-kloset/storage';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
-import { sumChunkSizes, type ColdChunk, staysThawedThroughRestore, type ThawPlan } from './thaw-plan.ts';
+import {
+  countChunksAndBytes,
+  type ColdChunk,
+  staysThawedThroughRestore,
+  type ThawPlan,
+} from './thaw-plan.ts';
 
 /** The requests, time and cost of making all chunks of a plan readable with one retrieval tier. */
 export interface ThawEstimate extends ThawParameters {
@@ -38,7 +43,7 @@ export function estimateThaw(
   now = new Date(),
 ): ThawEstimate {
   const frozenChunks = plan.cold.filter(({ state }) => state === 'frozen');
-  const { bytes } = sumChunkSizes(frozenChunks);
+  const { bytes } = countChunksAndBytes(frozenChunks);
   const retrievalTimes = frozenChunks.map(({ storageClass }) =>
     getTypicalRetrievalTime(storageClass, parameters.tier, bytes),
   );
@@ -92,10 +97,10 @@ export function listRetrievalsToSpeedUp({ cold }: Pick<ThawPlan, 'cold'>, tier: 
  * thawed, the copies that expire too soon. Extending the copies at every poll would be charged each time, and a
  * one-day copy would still expire before a two-day retrieval finishes.
  */
-export function listChunksToRequestAgain(cold: readonly ColdChunk[], now = new Date()): ColdChunk[] {
-  return cold.every(({ state }) => state === 'thawed')
-    ? cold.filter((chunk) => !staysThawedThroughRestore(chunk, now, 0))
-    : cold.filter(({ state }) => state === 'frozen');
+export function listChunksToRequestAgain(coldChunks: readonly ColdChunk[], now = new Date()): ColdChunk[] {
+  return coldChunks.every(({ state }) => state === 'thawed')
+    ? coldChunks.filter((chunk) => !staysThawedThroughRestore(chunk, now, 0))
+    : coldChunks.filter(({ state }) => state === 'frozen');
 }
 
 const GB = 2 ** 30;
@@ -123,7 +128,7 @@ function computeCost(
     readingCost += ((priceList.read[storageClass] ?? 0) * bytes) / GB;
   }
   const copyStorageCost =
-    ((sumChunkSizes(requestedChunks).bytes / GB) * priceList.copyGbMonth * days) / DAYS_OF_MONTH;
+    ((countChunksAndBytes(requestedChunks).bytes / GB) * priceList.copyGbMonth * days) / DAYS_OF_MONTH;
   const { currency, source, asOf } = priceList;
   const total = requestCost + retrievalCost + copyStorageCost + readingCost;
   return {
@@ -150,13 +155,13 @@ const HOUR = 60 * MINUTE;
 /**
  * The retrieval times that AWS documents for objects below 250 MB, which chunks always are, and Azure for
  * blobs below 10 GB. They are not guaranteed, and expedited requests may be rejected without provisioned
- * capacity. With `bytesAnHour`, larger retrievals take longer.
+ * capacity. With `bytesPerHour`, larger retrievals take longer.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/restoring-objects-retrieval-options.html
  * @see https://learn.microsoft.com/azure/storage/blobs/archive-rehydrate-overview
  */
 const USUAL_TIMES: Readonly<
-  Record<string, Readonly<Partial<Record<ThawTier, UsualTime & { readonly bytesAnHour?: number }>>>>
+  Record<string, Readonly<Partial<Record<ThawTier, UsualTime & { readonly bytesPerHour?: number }>>>>
 > = {
   GLACIER: {
     expedited: { leastMs: MINUTE, mostMs: 5 * MINUTE },
@@ -170,7 +175,7 @@ const USUAL_TIMES: Readonly<
   // Azure's archive tier.
   Archive: {
     // The rate limit applies to the whole storage account.
-    expedited: { leastMs: 0, mostMs: HOUR, bytesAnHour: 10 * 2 ** 30 },
+    expedited: { leastMs: 0, mostMs: HOUR, bytesPerHour: 10 * 2 ** 30 },
     standard: { leastMs: 0, mostMs: 15 * HOUR },
   },
 };
@@ -189,8 +194,8 @@ function getTypicalRetrievalTime(
   if (storageClass === undefined || !Object.hasOwn(USUAL_TIMES, storageClass)) return undefined;
   const usualTime = USUAL_TIMES[storageClass]![tier];
   if (usualTime === undefined) return 'none';
-  const { leastMs, mostMs, bytesAnHour = Infinity } = usualTime;
-  return { leastMs, mostMs: Math.max(mostMs, Math.ceil(bytes / bytesAnHour) * HOUR) };
+  const { leastMs, mostMs, bytesPerHour = Infinity } = usualTime;
+  return { leastMs, mostMs: Math.max(mostMs, Math.ceil(bytes / bytesPerHour) * HOUR) };
 }
 
 /** Returns the duration of retrievals that run in parallel, which is that of the slowest. */

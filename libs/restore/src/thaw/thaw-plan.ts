@@ -121,10 +121,10 @@ export async function planThaw(
   { signal }: RequestOptions = {},
 ): Promise<ThawPlan> {
   const { storage } = store;
-  const { cold } = storage;
+  const { cold: coldStorage } = storage;
   const needsListing =
     wantedChunks === 'all' ||
-    (wantedChunks.size > 0 && (cold !== undefined || [...wantedChunks.values()].includes(undefined)));
+    (wantedChunks.size > 0 && (coldStorage !== undefined || [...wantedChunks.values()].includes(undefined)));
   const listedObjects = new Map<string, ObjectInfo>();
   if (needsListing) {
     for await (const info of listWithinMemoryLimit(storage, chunkName(id, ''), { signal }))
@@ -136,26 +136,27 @@ export async function planThaw(
       : Array.from(wantedChunks, ([digest, size]) => [chunkName(id, digest), size] as const),
   );
 
-  const lostNames: string[] = [];
+  const missingOrWrongSizeNames: string[] = [];
   const hotChunks: Sized[] = [];
   const possiblyColdChunks: Pick<ColdChunk, 'name' | 'version' | 'size'>[] = [];
   for (const [name, wantedSize] of sizesByName) {
     const info = listedObjects.get(name);
     const size = wantedSize ?? info?.size;
-    if (size === undefined || (needsListing && info?.size !== size)) lostNames.push(name);
-    else if (cold === undefined || cold.isReadable(info?.storageClass))
+    if (size === undefined || (needsListing && info?.size !== size)) missingOrWrongSizeNames.push(name);
+    else if (coldStorage === undefined || coldStorage.isAlwaysReadableClass(info?.storageClass))
       hotChunks.push({ size, storageClass: info?.storageClass });
     else possiblyColdChunks.push({ name, size });
   }
   const absentNames: string[] = [];
-  await forEachConcurrently(lostNames, STATUS_REQUESTS, async (name) => {
-    const originalVersion = cold && (await findOriginalVersion(storage, name, sizesByName.get(name), signal));
+  await forEachConcurrently(missingOrWrongSizeNames, STATUS_REQUESTS, async (name) => {
+    const originalVersion =
+      coldStorage && (await findOriginalVersion(storage, name, sizesByName.get(name), signal));
     if (originalVersion === undefined) absentNames.push(name);
     else possiblyColdChunks.push({ name, version: originalVersion.version, size: originalVersion.size });
   });
   const coldChunks: ColdChunk[] = [];
   await forEachConcurrently(possiblyColdChunks, STATUS_REQUESTS, async (chunk) => {
-    const chunkState = await fetchChunkRetrievalState(cold!, chunk, signal);
+    const chunkState = await fetchChunkRetrievalState(coldStorage!, chunk, signal);
     if (chunkState === undefined) absentNames.push(chunk.name);
     else if (chunkState === 'hot') hotChunks.push({ size: chunk.size, storageClass: undefined });
     else coldChunks.push(chunkState);
@@ -163,7 +164,7 @@ export async function planThaw(
   return {
     url: storage.url,
     made: new Date(),
-    hot: sumChunkSizes(hotChunks),
+    hot: countChunksAndBytes(hotChunks),
     hotClasses: sumByStorageClass(hotChunks),
     ...summarizeColdChunks(coldChunks),
     absent: absentNames.sort(),
@@ -172,12 +173,12 @@ export async function planThaw(
 
 /** Fetches the current state of a chunk. Returns undefined if it does not exist. */
 export async function fetchChunkRetrievalState(
-  cold: ColdObjects,
+  coldStorage: ColdObjects,
   { name, version, size }: Pick<ColdChunk, 'name' | 'version' | 'size'>,
   signal: AbortSignal | undefined,
 ): Promise<ColdChunk | 'hot' | undefined> {
   signal?.throwIfAborted();
-  const retrieval = await cold.warmth(name, { signal, version });
+  const retrieval = await coldStorage.getRetrievalState(name, { signal, version });
   if (retrieval === undefined || retrieval.state === 'hot') return retrieval && 'hot';
   const { state, storageClass } = retrieval;
   const thawedUntil = retrieval.state === 'thawed' ? retrieval.until : undefined;
@@ -209,19 +210,19 @@ async function findOriginalVersion(
 
 /** Builds the fields of a plan that describe cold chunks. */
 function summarizeColdChunks(
-  cold: readonly ColdChunk[],
+  coldChunks: readonly ColdChunk[],
 ): Pick<ThawPlan, 'cold' | 'frozen' | 'thawing' | 'thawed'> {
   const filterByState = (requiredState: ColdChunk['state']): readonly ColdChunk[] =>
-    cold.filter(({ state }) => state === requiredState);
+    coldChunks.filter(({ state }) => state === requiredState);
   const expiryTimes = filterByState('thawed').flatMap(({ until }) =>
     until === undefined ? [] : [until.getTime()],
   );
   return {
-    cold: [...cold].sort((a, b) => (a.name < b.name ? -1 : 1)),
-    frozen: sumChunkSizes(filterByState('frozen')),
-    thawing: sumChunkSizes(filterByState('thawing')),
+    cold: [...coldChunks].sort((a, b) => (a.name < b.name ? -1 : 1)),
+    frozen: countChunksAndBytes(filterByState('frozen')),
+    thawing: countChunksAndBytes(filterByState('thawing')),
     thawed: {
-      ...sumChunkSizes(filterByState('thawed')),
+      ...countChunksAndBytes(filterByState('thawed')),
       until:
         expiryTimes.length === 0
           ? undefined
@@ -247,14 +248,14 @@ function sumByStorageClass(chunks: readonly Sized[]): Map<string, Amount> {
 
 const ZERO_AMOUNT: Amount = { objects: 0, bytes: 0 };
 
-export function sumChunkSizes(chunks: Iterable<{ readonly size: number }>): Amount {
-  let objects = 0;
+export function countChunksAndBytes(chunks: Iterable<{ readonly size: number }>): Amount {
+  let objectCount = 0;
   let bytes = 0;
   for (const { size } of chunks) {
-    objects++;
+    objectCount++;
     bytes += size;
   }
-  return { objects, bytes };
+  return { objects: objectCount, bytes };
 }
 
 /** The time allowed for a restore. Even many gigabytes over a slow link take less. */

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { chunkName, putMarker } from '@etcd-kloset/kloset';
+import { chunkName, putMarkerUnlessValidExists } from '@etcd-kloset/kloset';
 import {
   countingStorage,
   type ObjectVersion,
@@ -17,7 +17,7 @@ import {
   parsePriceList,
 } from './estimate.ts';
 import { listChunksToRead, isThawComplete, planThaw, type ThawPlan } from './thaw-plan.ts';
-import { thaw, waitUntilThawed } from './thaw.ts';
+import { requestThawForPlan, waitUntilThawed } from './thaw.ts';
 
 const HOUR = 3_600_000;
 const WISH = { tier: 'standard', days: 3 } as const;
@@ -133,7 +133,11 @@ describe('retrieval from cold storage', () => {
     expect(listChunksToRequest(found, 'standard').map(({ name }) => name)).toEqual(
       [names[2]!, names[4]!, names[5]!].sort(),
     );
-    expect(await thaw(cold.storage, found, WISH)).toEqual({ asked: 2, underWay: 0, readable: 1 });
+    expect(await requestThawForPlan(cold.storage, found, WISH)).toEqual({
+      asked: 2,
+      underWay: 0,
+      readable: 1,
+    });
     expect(cold.asked.every(({ wish }) => wish.tier === 'standard' && wish.days === 3)).toBe(true);
     expect((await plan()).frozen.objects).toBe(0);
     expect(estimateThaw(found, WISH, AWS_LIST).bytes).toBe(104 + 105);
@@ -141,13 +145,19 @@ describe('retrieval from cold storage', () => {
 
   it('in progress is sped up by a faster tier if the class has one, and is unaffected by other tiers', async () => {
     cold.looks = 99;
-    await thaw(cold.storage, await plan(), { ...WISH, tier: 'bulk' });
+    await requestThawForPlan(cold.storage, await plan(), { ...WISH, tier: 'bulk' });
     cold.faster = 'expedited';
-    expect(await thaw(cold.storage, await plan(), { ...WISH, tier: 'bulk' })).toMatchObject({ underWay: 0 });
-    expect(await thaw(cold.storage, await plan(), WISH)).toEqual({ asked: 0, underWay: 4, readable: 0 });
+    expect(await requestThawForPlan(cold.storage, await plan(), { ...WISH, tier: 'bulk' })).toMatchObject({
+      underWay: 0,
+    });
+    expect(await requestThawForPlan(cold.storage, await plan(), WISH)).toEqual({
+      asked: 0,
+      underWay: 4,
+      readable: 0,
+    });
     cold.asked.length = 0;
     // The fourth is in DEEP_ARCHIVE.
-    expect(await thaw(cold.storage, await plan(), { ...WISH, tier: 'expedited' })).toEqual({
+    expect(await requestThawForPlan(cold.storage, await plan(), { ...WISH, tier: 'expedited' })).toEqual({
       asked: 3,
       underWay: 0,
       readable: 0,
@@ -157,27 +167,31 @@ describe('retrieval from cold storage', () => {
 
   it('requests nothing when a class lacks the tier or a chunk is missing', async () => {
     const found = await plan();
-    await expect(thaw(cold.storage, found, { ...WISH, tier: 'expedited' })).rejects.toMatchObject({
+    await expect(
+      requestThawForPlan(cold.storage, found, { ...WISH, tier: 'expedited' }),
+    ).rejects.toMatchObject({
       code: 'thaw.no-such-tier',
     });
     await test.storage.delete(names[0]!);
     const without = await plan();
     expect(without.absent).toEqual([names[0]]);
-    await expect(thaw(cold.storage, without, WISH)).rejects.toMatchObject({ code: 'thaw.absent' });
+    await expect(requestThawForPlan(cold.storage, without, WISH)).rejects.toMatchObject({
+      code: 'thaw.absent',
+    });
     expect(cold.asked).toEqual([]);
   });
 
   it('is repeated only for frozen chunks until all are thawed', async () => {
     const soon = { until: new Date(Date.now() + HOUR) };
     cold.states.set(names[2]!, soon);
-    await thaw(cold.storage, await plan(), WISH);
+    await requestThawForPlan(cold.storage, await plan(), WISH);
     expect(cold.asked).toHaveLength(4);
     cold.states.set(names[2]!, soon);
     cold.states.delete(names[3]!);
-    await thaw(cold.storage, await plan(), WISH, { again: true });
+    await requestThawForPlan(cold.storage, await plan(), WISH, { again: true });
     expect(cold.asked.slice(4).map(({ name }) => name)).toEqual([names[3]]);
     for (const name of names.slice(3)) cold.states.set(name, 'hot');
-    await thaw(cold.storage, await plan(), WISH, { again: true });
+    await requestThawForPlan(cold.storage, await plan(), WISH, { again: true });
     expect(cold.asked.slice(5).map(({ name }) => name)).toEqual([names[2]]);
   });
 
@@ -198,8 +212,8 @@ describe('retrieval from cold storage', () => {
       },
       cold: {
         ...real,
-        warmth: (name, options) => {
-          if (name !== names[2]) return real.warmth(name, options);
+        getRetrievalState: (name, options) => {
+          if (name !== names[2]) return real.getRetrievalState(name, options);
           seen.push(options?.version);
           return Promise.resolve({ state: 'frozen', storageClass: 'GLACIER' });
         },
@@ -212,7 +226,7 @@ describe('retrieval from cold storage', () => {
     await test.storage.delete(names[2]!);
     const found = await plan(withRetry(storage));
     expect(found).toMatchObject({ frozen: { objects: 4 }, absent: [] });
-    expect(await thaw(withRetry(storage), found, WISH)).toMatchObject({ asked: 4 });
+    expect(await requestThawForPlan(withRetry(storage), found, WISH)).toMatchObject({ asked: 4 });
     expect(seen).toEqual(['first', 'first']);
 
     // This chunk has no older version.
@@ -222,7 +236,7 @@ describe('retrieval from cold storage', () => {
 
   it('waits until all chunks are readable, and requests expired copies again', async () => {
     const found = await plan();
-    await thaw(cold.storage, found, WISH);
+    await requestThawForPlan(cold.storage, found, WISH);
     cold.states.delete(names[4]!);
     cold.states.set(names[2]!, { until: new Date(Date.now() + HOUR) });
     const reported: number[] = [];
@@ -242,15 +256,15 @@ describe('retrieval from cold storage', () => {
 
   it('keeps waiting while the server is unavailable, and fails on a permanent error', async () => {
     const found = await plan();
-    await thaw(cold.storage, found, WISH);
+    await requestThawForPlan(cold.storage, found, WISH);
     let looks = 0;
     const failing = (code: 'storage.unreachable' | 'storage.denied', times: number) => ({
       cold: {
         ...cold.storage.cold!,
-        warmth: (name: string) => {
+        getRetrievalState: (name: string) => {
           if (++looks <= times)
             throw new StorageError(code, 'not now', { retryable: code === 'storage.unreachable' });
-          return cold.storage.cold!.warmth(name);
+          return cold.storage.cold!.getRetrievalState(name);
         },
       },
     });
@@ -307,7 +321,7 @@ it('a retrieval requests the original chunk if it exists, and otherwise its repl
     const { id, needs } = await putSnapshot(test, '2026-11-24T19:00:00.000Z', 2);
     const [lost, left, table] = needs.map(({ digest, size }) => ({ digest, size }));
     const entry = { kind: 'chunk', chunk: left, table, rows: 1, plainBytes: 9, firstMain: 1, firstSub: 0 };
-    await putMarker(test.cluster, 'replaced', lost!.digest, entry, new Date());
+    await putMarkerUnlessValidExists(test.cluster, 'replaced', lost!.digest, entry, new Date());
     const { storage } = withSimulatedColdStorage(test.storage, () => 'GLACIER');
     const cold = { ...test.cluster, store: { ...test.cluster.store, storage } };
     expect([...(await listChunksToRead(cold, id)).keys()]).toEqual([lost!.digest, left!.digest]);

@@ -9,7 +9,7 @@ import {
   estimateThaw,
 } from './estimate.ts';
 import {
-  sumChunkSizes,
+  countChunksAndBytes,
   type ColdChunk,
   fetchChunkRetrievalState,
   STATUS_REQUESTS,
@@ -42,24 +42,24 @@ interface ThawOptions {
  * @throws SnapshotOperationError `thaw.absent` and `thaw.no-such-tier` before any request; StorageError, possibly
  * after some requests; the signal's reason
  */
-export async function thaw(
+export async function requestThawForPlan(
   storage: Storage,
   plan: ThawPlan,
   parameters: ThawParameters,
   options: ThawOptions = {},
 ): Promise<AskedThaw> {
   requireThawable(plan, parameters);
-  const { cold } = storage;
-  if (cold === undefined) return { asked: 0, underWay: 0, readable: 0 };
+  const { cold: coldStorage } = storage;
+  if (coldStorage === undefined) return { asked: 0, underWay: 0, readable: 0 };
   const chunks =
     options.again === true
       ? listChunksToRequestAgain(plan.cold)
       : [...listChunksToRequest(plan, parameters.tier), ...listRetrievalsToSpeedUp(plan, parameters.tier)];
-  return requestThaw(cold, chunks, parameters, options);
+  return requestThaw(coldStorage, chunks, parameters, options);
 }
 
 async function requestThaw(
-  cold: ColdObjects,
+  coldStorage: ColdObjects,
   chunks: readonly ColdChunk[],
   parameters: ThawParameters,
   { signal, progress }: ThawOptions,
@@ -68,9 +68,9 @@ async function requestThaw(
   let requestedCount = 0;
   await forEachConcurrently(chunks, STATUS_REQUESTS, async ({ name, version }) => {
     signal?.throwIfAborted();
-    const answer = await cold.thaw(name, parameters, { signal, version });
-    if (answer === 'asked') counts.asked++;
-    else if (answer === 'under-way') counts.underWay++;
+    const thawOutcome = await coldStorage.thaw(name, parameters, { signal, version });
+    if (thawOutcome === 'asked') counts.asked++;
+    else if (thawOutcome === 'under-way') counts.underWay++;
     else counts.readable++;
     progress?.(++requestedCount, chunks.length);
   });
@@ -128,22 +128,22 @@ interface WaitThawedOptions {
  * @throws StorageError; SnapshotOperationError `thaw.absent`; the signal's reason
  */
 export async function waitUntilThawed(
-  { cold }: Pick<Storage, 'cold'>,
+  { cold: coldStorage }: Pick<Storage, 'cold'>,
   plan: ThawPlan,
   parameters: ThawParameters,
   options: WaitThawedOptions = {},
 ): Promise<void> {
-  if (cold === undefined) return;
+  if (coldStorage === undefined) return;
   const { signal, progress, firstPauseMs = 2000, longestPauseMs = 600_000 } = options;
-  const { objects, bytes: expectedBytes } = sumChunkSizes(plan.cold);
+  const { objects: coldChunkCount, bytes: expectedBytes } = countChunksAndBytes(plan.cold);
   let readyChunks: ColdChunk[] = plan.cold.filter(({ state }) => state === 'thawed');
   let waitingChunks: ColdChunk[] = plan.cold.filter(({ state }) => state !== 'thawed');
   const reportProgress = (): void => {
-    const readyAmount = sumChunkSizes(readyChunks);
+    const readyAmount = countChunksAndBytes(readyChunks);
     progress?.({
       stage: 'thaw',
       objects: readyAmount.objects,
-      of: objects,
+      of: coldChunkCount,
       bytes: readyAmount.bytes,
       expected: expectedBytes,
     });
@@ -157,7 +157,7 @@ export async function waitUntilThawed(
   /** @returns whether all chunks are readable and will stay so */
   async function pollOnce(): Promise<boolean> {
     const refreshedChunks = new Map(waitingChunks.map((chunk) => [chunk.name, chunk]));
-    await refreshChunkRetrievalStates(cold!, waitingChunks, signal, (refreshedChunk) => {
+    await refreshChunkRetrievalStates(coldStorage!, waitingChunks, signal, (refreshedChunk) => {
       refreshedChunks.set(refreshedChunk.name, refreshedChunk);
       if (refreshedChunk.state !== 'thawed') return;
       refreshedChunks.delete(refreshedChunk.name);
@@ -165,13 +165,13 @@ export async function waitUntilThawed(
       reportProgress();
     }).finally(() => (waitingChunks = [...refreshedChunks.values()]));
     const chunksToRequestAgain = listChunksToRequestAgain([...readyChunks, ...waitingChunks]);
-    await requestThaw(cold!, chunksToRequestAgain, parameters, { signal });
+    await requestThaw(coldStorage!, chunksToRequestAgain, parameters, { signal });
     if (waitingChunks.length > 0) return false;
     // The expiring copies have been extended. Accept whatever expiry the server now reports, since nothing
     // more can be done.
     readyChunks = readyChunks.filter((chunk) => !chunksToRequestAgain.includes(chunk));
     waitingChunks = chunksToRequestAgain;
-    await refreshChunkRetrievalStates(cold!, chunksToRequestAgain, signal, (refreshedChunk) => {
+    await refreshChunkRetrievalStates(coldStorage!, chunksToRequestAgain, signal, (refreshedChunk) => {
       if (refreshedChunk.state !== 'thawed') return;
       waitingChunks = waitingChunks.filter(({ name }) => name !== refreshedChunk.name);
       readyChunks.push({ ...refreshedChunk, until: undefined });
@@ -199,13 +199,13 @@ async function runIgnoringOutages(poll: () => Promise<boolean>): Promise<boolean
  * expiry
  */
 async function refreshChunkRetrievalStates(
-  cold: ColdObjects,
+  coldStorage: ColdObjects,
   chunks: readonly ColdChunk[],
   signal: AbortSignal | undefined,
   onChunk: (chunk: ColdChunk) => void,
 ): Promise<void> {
   await forEachConcurrently(chunks, STATUS_REQUESTS, async (chunk) => {
-    const refreshedChunk = await fetchChunkRetrievalState(cold, chunk, signal);
+    const refreshedChunk = await fetchChunkRetrievalState(coldStorage, chunk, signal);
     if (refreshedChunk === undefined) throw chunkDeletedError(chunk.name);
     onChunk(refreshedChunk === 'hot' ? { ...chunk, state: 'thawed', until: undefined } : refreshedChunk);
   });

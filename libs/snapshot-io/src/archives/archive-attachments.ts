@@ -25,7 +25,7 @@ export class ArchiveFiles {
   }
 
   /** Reads `parts` only if the file can be attached. */
-  async add(entryName: string, size: number, parts: AsyncIterable<Uint8Array>): Promise<void> {
+  async attachOrSkipFile(entryName: string, size: number, parts: AsyncIterable<Uint8Array>): Promise<void> {
     // Remove the leading slash, because RKE writes absolute names.
     const name = path.posix.normalize(entryName).replace(/^\//, '');
     if (!isSafeAttachmentName(name)) this.recordSkippedFile(entryName, 'unsafe name');

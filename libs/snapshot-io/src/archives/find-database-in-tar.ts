@@ -35,7 +35,7 @@ export async function findDatabaseInTar(archive: Parts, otherFiles: ArchiveFiles
       if (names.push(header.name) > MAX_ENTRIES)
         throw new NotOneSnapshot(`there are more than ${MAX_ENTRIES} files in it`);
       if (inspectDatabaseHead(head).is !== 'something-else') return { header, parts };
-      if (header.type === 'file') await otherFiles.add(header.name, header.size, parts);
+      if (header.type === 'file') await otherFiles.attachOrSkipFile(header.name, header.size, parts);
       else otherFiles.recordSkippedFile(header.name, 'not a regular file');
       // Drain this entry, because the extractor yields the next one only after this one has been read to its end.
       while ((await parts.next()).done !== true);

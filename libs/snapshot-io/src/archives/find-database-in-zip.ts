@@ -53,7 +53,7 @@ export async function findDatabaseInZip(handle: FileHandle, otherFiles: ArchiveF
   }
   for (const otherEntry of entries)
     if (otherEntry !== entry)
-      await otherFiles.add(
+      await otherFiles.attachOrSkipFile(
         getEntryName(otherEntry),
         otherEntry.uncompressedSize,
         readZipEntry(zip, otherEntry),

@@ -24,25 +24,25 @@ export async function* unpackLzw(packed: AsyncIterable<Uint8Array>): AsyncGenera
   for await (const bytes of packed) {
     for (let offset = 0; offset < bytes.length && !decoder.hasEnded;) {
       offset = decoder.decodeBytes(bytes, offset);
-      if (decoder.isFull) yield decoder.flush();
+      if (decoder.isFull) yield decoder.takeOutput();
     }
     if (decoder.hasEnded) break;
   }
   if (!decoder.hasEnded) throw new LzwCutOff('the stream has no end code');
-  yield decoder.flush();
+  yield decoder.takeOutput();
 }
 
 class LzwDecoder {
   hasEnded = false;
-  /** The string of a code is the string of its `prefix` code followed by its `suffix` byte. */
-  readonly #prefix = new Uint16Array(LONGEST);
-  readonly #suffix = new Uint8Array(LONGEST);
+  /** The string of a code is the string of its `prefixCodes` code followed by its `suffixBytes` byte. */
+  readonly #prefixCodes = new Uint16Array(LONGEST);
+  readonly #suffixBytes = new Uint8Array(LONGEST);
   readonly #lengths = new Uint16Array(LONGEST).fill(1);
   #output = Buffer.allocUnsafe(PART_BYTES);
   #filledBytes = 0;
-  #width = FIRST_WIDTH;
-  #next = END;
-  #last = NONE;
+  #codeWidthBits = FIRST_WIDTH;
+  #nextCode = END;
+  #lastCode = NONE;
   #bits = 0;
   #bitCount = 0;
 
@@ -51,7 +51,7 @@ class LzwDecoder {
     return this.#filledBytes > PART_BYTES - LONGEST;
   }
 
-  flush(): Buffer {
+  takeOutput(): Buffer {
     const part = this.#output.subarray(0, this.#filledBytes);
     this.#output = Buffer.allocUnsafe(PART_BYTES);
     this.#filledBytes = 0;
@@ -63,14 +63,14 @@ class LzwDecoder {
    * up
    */
   decodeBytes(bytes: Uint8Array, from: number): number {
-    const prefix = this.#prefix;
-    const suffix = this.#suffix;
+    const prefixCodes = this.#prefixCodes;
+    const suffixBytes = this.#suffixBytes;
     const lengths = this.#lengths;
     const output = this.#output;
     let filledBytes = this.#filledBytes;
-    let width = this.#width;
-    let nextCode = this.#next;
-    let lastCode = this.#last;
+    let codeWidthBits = this.#codeWidthBits;
+    let nextCode = this.#nextCode;
+    let lastCode = this.#lastCode;
     let bits = this.#bits;
     let bitCount = this.#bitCount;
     let offset = from;
@@ -78,12 +78,12 @@ class LzwDecoder {
       bits |= bytes[offset++]! << bitCount;
       bitCount += 8;
       // A code is wider than a byte, so each byte completes at most one code.
-      if (bitCount < width) continue;
-      const code = bits & ((1 << width) - 1);
-      bits >>>= width;
-      bitCount -= width;
+      if (bitCount < codeWidthBits) continue;
+      const code = bits & ((1 << codeWidthBits) - 1);
+      bits >>>= codeWidthBits;
+      bitCount -= codeWidthBits;
       if (code === CLEAR) {
-        width = FIRST_WIDTH;
+        codeWidthBits = FIRST_WIDTH;
         nextCode = END;
         lastCode = NONE;
         continue;
@@ -107,21 +107,21 @@ class LzwDecoder {
         currentCode = lastCode;
       }
       while (currentCode >= LITERALS) {
-        output[--writeOffset] = suffix[currentCode]!;
-        currentCode = prefix[currentCode]!;
+        output[--writeOffset] = suffixBytes[currentCode]!;
+        currentCode = prefixCodes[currentCode]!;
       }
       output[--writeOffset] = currentCode;
       filledBytes += length;
       if (isNotYetInTable) output[filledBytes - 1] = currentCode;
       if (lastCode !== NONE) {
-        prefix[nextCode] = lastCode;
-        suffix[nextCode] = currentCode;
+        prefixCodes[nextCode] = lastCode;
+        suffixBytes[nextCode] = currentCode;
         lengths[nextCode] = lengths[lastCode]! + 1;
       }
       lastCode = code;
       nextCode++;
-      if (nextCode === 1 << width) {
-        if (width < LAST_WIDTH) width++;
+      if (nextCode === 1 << codeWidthBits) {
+        if (codeWidthBits < LAST_WIDTH) codeWidthBits++;
         else {
           // The table is full and stays unchanged until the next clear code.
           lastCode = NONE;
@@ -130,9 +130,9 @@ class LzwDecoder {
       }
     }
     this.#filledBytes = filledBytes;
-    this.#width = width;
-    this.#next = nextCode;
-    this.#last = lastCode;
+    this.#codeWidthBits = codeWidthBits;
+    this.#nextCode = nextCode;
+    this.#lastCode = lastCode;
     this.#bits = bits;
     this.#bitCount = bitCount;
     return offset;

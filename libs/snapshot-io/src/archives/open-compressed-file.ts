@@ -58,20 +58,20 @@ export async function openPackedFile(
   file: string,
   {
     input,
-    attached = [],
+    attached: existingAttachments = [],
   }: { readonly input?: Readable | undefined; readonly attached?: readonly AttachmentFile[] } = {},
 ): Promise<PackedFile> {
   const source = input === undefined ? await openFile(file) : createSourceFromStream(input);
   try {
-    const { regular, close } = source;
-    const otherFiles = new ArchiveFiles(attached);
-    const sharedFields = { file, modified: regular?.modified, others: otherFiles, close };
+    const { regularFile, close } = source;
+    const otherFiles = new ArchiveFiles(existingAttachments);
+    const sharedFields = { file, modified: regularFile?.modified, others: otherFiles, close };
     const { head, parts: rawParts } = await peekFirstBytes(source.parts, HEAD_BYTES);
     if (head.length === 0) throw badFileError(`${file} is empty`);
     const packing = await detectCompressionFormat(head);
     if (packing === 'zip') {
-      if (regular === undefined) throw zipFromPipeError(file);
-      const { name, parts, ...entry } = await findDatabaseInZip(regular.handle, otherFiles);
+      if (regularFile === undefined) throw zipFromPipeError(file);
+      const { name, parts, ...entry } = await findDatabaseInZip(regularFile.handle, otherFiles);
       return {
         ...sharedFields,
         ...entry,
@@ -96,7 +96,7 @@ export async function openPackedFile(
       ...sharedFields,
       packing,
       kept: packing === 'gzip' ? readGzipTime(head) : undefined,
-      size: packing === 'none' ? regular?.size : undefined,
+      size: packing === 'none' ? regularFile?.size : undefined,
       parts: () => withImportErrors(file, decompressedStream.parts),
     };
   } catch (error) {
@@ -108,7 +108,7 @@ export async function openPackedFile(
 interface Source {
   readonly parts: Parts;
   /** Absent for a pipe or standard input. */
-  readonly regular?: { readonly handle: FileHandle; readonly size: number; readonly modified: Date };
+  readonly regularFile?: { readonly handle: FileHandle; readonly size: number; readonly modified: Date };
   readonly close: () => Promise<void>;
 }
 
@@ -121,7 +121,7 @@ async function openFile(file: string): Promise<Source> {
     const stat = await handle.stat();
     if (stat.isFIFO()) return source;
     if (!stat.isFile()) throw badFileError(`${file} is neither a file nor a pipe`);
-    return { ...source, regular: { handle, size: stat.size, modified: stat.mtime } };
+    return { ...source, regularFile: { handle, size: stat.size, modified: stat.mtime } };
   } catch (error) {
     await handle.close();
     throw error;

@@ -12,7 +12,7 @@ import {
   findStaticPodFolder,
   listHostFolder,
   readManifestFolder,
-  readServerSettings,
+  readK3sOrRke2Settings,
   SERVICES,
 } from '@etcd-kloset/hosts';
 
@@ -21,16 +21,16 @@ export type AttachPreset = 'kubeadm' | 'k3s' | 'rke2' | 'openshift';
 /** Absolute paths of files and folders, without the leading slash. */
 export interface PresetPaths {
   /** The paths that identify the distribution. A host that has none of them runs another distribution. */
-  readonly essential: readonly string[];
+  readonly identifyingPaths: readonly string[];
   /** The paths that a host normally has. The backup warns if one is missing. */
-  readonly usual: readonly string[];
+  readonly expectedPaths: readonly string[];
   /** Optional paths, which are attached if they exist. */
-  readonly possible: readonly string[];
+  readonly optionalPaths: readonly string[];
   /**
    * Files that the API server is configured to read. They are required: without them it cannot start or
    * decrypt.
    */
-  readonly named: readonly string[];
+  readonly apiServerFiles: readonly string[];
 }
 
 /**
@@ -63,17 +63,17 @@ async function findKubeadmPaths(host: HostFiles, malformedFileErrors: HostError[
   };
   const manifestsFolder =
     (await findStaticPodFolder(host).catch(recordMalformedFile)) ?? `/${KUBERNETES}/manifests`;
-  const problems: HostError[] = [];
+  const manifestErrors: HostError[] = [];
   const apiServer = await findApiServerPod(
     host,
-    await readManifestFolder(host, manifestsFolder, problems),
-    problems,
+    await readManifestFolder(host, manifestsFolder, manifestErrors),
+    manifestErrors,
   );
   // If no API server was found, report the malformed manifests, because one of them may be the API server's.
-  if (apiServer === undefined) problems.forEach(recordMalformedFile);
+  if (apiServer === undefined) manifestErrors.forEach(recordMalformedFile);
   return {
-    essential: [`${KUBERNETES}/pki`],
-    usual: [
+    identifyingPaths: [`${KUBERNETES}/pki`],
+    expectedPaths: [
       toAttachmentName(manifestsFolder),
       ...['admin', 'controller-manager', 'scheduler', 'kubelet'].map((name) => `${KUBERNETES}/${name}.conf`),
       // Without the following files, the kubelet starts no static pod.
@@ -85,49 +85,53 @@ async function findKubeadmPaths(host: HostFiles, malformedFileErrors: HostError[
     ],
     // Attach only the configuration files, not the whole folder: `kubeadm upgrade` keeps copies of etcd's
     // data in tmp/.
-    possible: [
+    optionalPaths: [
       ...(await listHostFolder(host, KUBERNETES))
         .filter((name) => /\.(conf|ya?ml|json)$/.test(name))
         .map((name) => `${KUBERNETES}/${name}`),
       ...['instance-config.yaml', 'pki/kubelet.crt', 'pki/kubelet.key'].map((name) => `${KUBELET}/${name}`),
     ],
-    named: (apiServer?.reads ?? []).map(toAttachmentName),
+    apiServerFiles: (apiServer?.reads ?? []).map(toAttachmentName),
   };
 }
 
 async function findRancherPaths(
-  program: Distribution,
+  distribution: Distribution,
   host: HostFiles,
   malformedFileErrors: HostError[],
 ): Promise<PresetPaths> {
-  const { folder, config, apiServerReads } = await readServerSettings(host, program, malformedFileErrors);
-  const { possible, ...paths } = listRancherPaths(program, toAttachmentName(folder));
+  const { folder, config, apiServerReads } = await readK3sOrRke2Settings(
+    host,
+    distribution,
+    malformedFileErrors,
+  );
+  const { optionalPaths, ...paths } = listRancherPaths(distribution, toAttachmentName(folder));
   return {
     ...paths,
-    possible: [...possible, toAttachmentName(config), `${toAttachmentName(config)}.d`],
-    named: apiServerReads.map(toAttachmentName),
+    optionalPaths: [...optionalPaths, toAttachmentName(config), `${toAttachmentName(config)}.d`],
+    apiServerFiles: apiServerReads.map(toAttachmentName),
   };
 }
 
 function listRancherPaths(
-  program: Distribution,
-  dataDir = `var/lib/rancher/${program}`,
-): Omit<PresetPaths, 'named'> {
+  distribution: Distribution,
+  dataDir = `var/lib/rancher/${distribution}`,
+): Omit<PresetPaths, 'apiServerFiles'> {
   const serverDir = `${dataDir}/server`;
-  const unit = SERVICES[program];
+  const systemdUnit = SERVICES[distribution];
   return {
     // The token encrypts the CA keys inside etcd, so a snapshot is useless without it.
-    essential: [`${serverDir}/token`],
-    usual: [`${serverDir}/cred`, `${serverDir}/tls`],
-    possible: [
+    identifyingPaths: [`${serverDir}/token`],
+    expectedPaths: [`${serverDir}/cred`, `${serverDir}/tls`],
+    optionalPaths: [
       `${serverDir}/agent-token`,
       // This folder has config.yaml, registries.yaml and the files that they refer to.
-      `etc/rancher/${program}`,
+      `etc/rancher/${distribution}`,
       // The cluster uses this password to recognise a node that rejoins under the same name.
       'etc/rancher/node/password',
       // The installer and administrators put server options here, such as the data directory.
-      ...['', '.d', '.env'].map((end) => `etc/systemd/system/${unit}${end}`),
-      `etc/default/${path.basename(unit, '.service')}`,
+      ...['', '.d', '.env'].map((end) => `etc/systemd/system/${systemdUnit}${end}`),
+      `etc/default/${path.basename(systemdUnit, '.service')}`,
     ],
   };
 }
@@ -152,10 +156,12 @@ async function findOpenShiftPaths(host: HostFiles): Promise<PresetPaths> {
     return `${folder}/${pod}-${revisions.length === 0 ? 'N' : Math.max(...revisions)}`;
   };
   return {
-    essential: [findNewestRevisionFolder('kube-apiserver-pod')],
-    usual: ['kube-controller-manager-pod', 'kube-scheduler-pod', 'etcd-pod'].map(findNewestRevisionFolder),
-    possible: [],
-    named: [],
+    identifyingPaths: [findNewestRevisionFolder('kube-apiserver-pod')],
+    expectedPaths: ['kube-controller-manager-pod', 'kube-scheduler-pod', 'etcd-pod'].map(
+      findNewestRevisionFolder,
+    ),
+    optionalPaths: [],
+    apiServerFiles: [],
   };
 }
 
@@ -169,9 +175,14 @@ export function isPresetLocation(name: string): boolean {
   const dataDir = /^(?!(?:etc|usr)\/)(.+)\/server\//.exec(name)?.[1];
   const presetLocations = [
     ...[KUBERNETES, KUBELET],
-    ...(['k3s', 'rke2'] as const).flatMap((program) => {
-      const { essential, usual, possible } = listRancherPaths(program, dataDir);
-      return [`var/lib/rancher/${program}/server`, ...essential, ...usual, ...possible];
+    ...(['k3s', 'rke2'] as const).flatMap((distribution) => {
+      const { identifyingPaths, expectedPaths, optionalPaths } = listRancherPaths(distribution, dataDir);
+      return [
+        `var/lib/rancher/${distribution}/server`,
+        ...identifyingPaths,
+        ...expectedPaths,
+        ...optionalPaths,
+      ];
     }),
   ];
   return presetLocations.some((place) => name === place || name.startsWith(`${place}/`));

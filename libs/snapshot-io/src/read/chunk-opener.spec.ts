@@ -72,7 +72,7 @@ describe('createChunkOpener', () => {
 
 const ring = createOwnerRing(createMasterBundle());
 
-const key = { store: ring.store, cluster: ring.clusterIdOf('prod'), epoch: 1 };
+const key = { store: ring.store, cluster: ring.getClusterId('prod'), epoch: 1 };
 
 function sampleJob(index: Uint8Array, values: Uint8Array): OpenJob {
   const { digest, parts } = withDigest(encryptChunk(ring.dataPublicKey(1), key, 'rows', { index, values }));

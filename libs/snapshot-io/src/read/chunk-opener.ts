@@ -4,7 +4,7 @@ import {
   readObject,
   requireMatchingDigest,
   type RowChunk,
-  checkChunkFitsMemory,
+  findChunkTooLargeError,
 } from '@etcd-kloset/kloset';
 import { type OpenedChunk, type OpenJob } from '../threads/thread-messages.ts';
 import { type OpenedSnapshot } from './opened-snapshot.ts';
@@ -43,7 +43,7 @@ export function createChunkReader<Done>(
   return async (digest) => {
     const name = chunkName(id, digest);
     return readObject(cluster.store, name, sizes.get(digest) ?? MAX_ATTACHMENT_CHUNK_BYTES, async (bytes) => {
-      const tooLargeError = checkChunkFitsMemory(bytes, name);
+      const tooLargeError = findChunkTooLargeError(bytes, name);
       if (tooLargeError !== undefined) {
         // A corrupt header may declare any size, so report corruption first.
         requireMatchingDigest(bytes, digest, name);
@@ -68,7 +68,7 @@ export const mainThreadWork: ChunkWork = {
   openChunk: async (job: OpenJob): Promise<OpenedChunk> => {
     const actualDigest = await subtle.digest('SHA-256', job.bytes);
     const chunk = verifyAndOpenChunk(job, Buffer.from(actualDigest).toString('hex'));
-    const { index, values } = await chunk.sections();
+    const { index, values } = await chunk.decryptSections();
     return { kind: chunk.kind, index: toTransferable(index), values: toTransferable(values) };
   },
 
@@ -182,12 +182,14 @@ export class RowChunks<Opened, Decoded> {
   }
 
   #isReadAheadFull(): boolean {
-    const { size } = this.#opening;
+    const { size: prefetchedCount } = this.#opening;
     const bytes = [...this.#opening.keys()].reduce(
       (sum, chunk) => sum + this.#bytesOf(this.#chunks[chunk]!),
       0,
     );
-    return size >= READ_AHEAD.most || (size >= READ_AHEAD.least && bytes >= READ_AHEAD.bytes);
+    return (
+      prefetchedCount >= READ_AHEAD.most || (prefetchedCount >= READ_AHEAD.least && bytes >= READ_AHEAD.bytes)
+    );
   }
 
   #prefetchChunks(): void {

@@ -28,7 +28,7 @@ export interface OpenedSnapshot {
   readonly decodedChunks?: ReadonlyMap<string, DecodedRows> | undefined;
   /** Set if `narrowToPrefix` limited this snapshot to some of its keys. */
   readonly keySubset?: KeySubset | undefined;
-  /** Set by `withUsersOf`: the rows that replace those of the authentication buckets, by bucket name. */
+  /** Set by `withAuthFromSnapshot`: the rows that replace those of the authentication buckets, by bucket name. */
   readonly authRows?: ReadonlyMap<string, readonly PlainBucketRow[]> | undefined;
   /** The granted TTLs in seconds, by lease id, that the change log has recorded. */
   readonly leaseTtls?: ReadonlyMap<bigint, number> | undefined;

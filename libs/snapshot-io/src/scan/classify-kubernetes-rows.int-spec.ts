@@ -1,6 +1,12 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { describeWith, EtcdCluster, fillKube, requireEtcd, type KeyValue } from '@etcd-kloset/testing';
+import {
+  describeWith,
+  EtcdCluster,
+  fillEtcdWithKubeObjects,
+  requireEtcd,
+  type KeyValue,
+} from '@etcd-kloset/testing';
 import { scanInSlices, ScratchFolder } from '../testing/scanned-file.ts';
 import { type KubernetesFindings } from './scan-result.ts';
 
@@ -29,8 +35,8 @@ await describeWith(requireEtcd(), 'the etcd of a Kubernetes cluster', () => {
 
   beforeAll(async () => {
     scratch = new ScratchFolder();
-    const client = await (await start()).client();
-    await fillKube(client, { scale: 0.005, encryptSecrets: true });
+    const client = await (await start()).createClient();
+    await fillEtcdWithKubeObjects(client, { scale: 0.005, encryptSecrets: true });
     objects = (await client.range('\0', { rangeEnd: '\0' })).kvs;
   });
   afterAll(async () => {
@@ -42,7 +48,7 @@ await describeWith(requireEtcd(), 'the etcd of a Kubernetes cluster', () => {
     'is recognised under the prefix %s, including all its encrypted values',
     async (prefix) => {
       const cluster = await start();
-      const client = await cluster.client();
+      const client = await cluster.createClient();
       await client.put('/clusters/notes', 'of another program');
       // Write the encrypted values first, because they reveal the least about the prefix.
       const writes = objects

@@ -12,7 +12,7 @@ function scanned(
   slices: readonly number[] = [1024 * KIB],
 ): { scanner: PageScanner; log: RowLog } {
   const log = new RowLog({
-    openSpill: () => {
+    openSpillFile: () => {
       throw new Error('so few rows need no spill file');
     },
   });
@@ -168,7 +168,7 @@ describe('streamed pages', () => {
     const far = 200_000;
     const leaf = Buffer.from(many.subarray(last.id * 1024, (last.id + 1 + last.overflow) * 1024));
     writePageHeader(leaf, 0, 1024, { id: far, flags: 2, count: last.rows, overflow: last.overflow });
-    const log = new RowLog({ openSpill: () => NaN });
+    const log = new RowLog({ openSpillFile: () => NaN });
     const scanner = new PageScanner(new RowDigester(createRowHasher(ID_KEY)), log);
     scanner.push(many, 0);
     scanner.push(leaf, far * 1024);

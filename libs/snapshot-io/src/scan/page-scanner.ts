@@ -62,7 +62,8 @@ export class PageScanner {
   #rows = new Uint32Array(1 << 16);
   #overflow = new Uint32Array(1 << 16);
   /** A leaf whose overflow pages have not all arrived. */
-  #openPage: { id: number; pagesLeft: number; overflow: number; start: number; parts: Buffer[] } | undefined;
+  #incompleteLeaf:
+    { id: number; pagesLeft: number; overflow: number; start: number; parts: Buffer[] } | undefined;
 
   constructor(digester: RowDigester, log: RowLog) {
     this.#digester = digester;
@@ -76,28 +77,28 @@ export class PageScanner {
   push(bytes: Uint8Array, position: number): void {
     if (position === 0) this.#detectPageSize(bytes);
     if (this.#hasInvalidMeta) return;
-    const size = this.#pageSize;
+    const pageSize = this.#pageSize;
     // The offset in `bytes` of the leaf whose overflow pages are still arriving. It is 0 if the leaf began in an earlier call.
     let pendingLeafOffset = 0;
-    for (let byteOffset = 0; byteOffset + size <= bytes.length; byteOffset += size) {
-      const id = (position + byteOffset) / size;
+    for (let byteOffset = 0; byteOffset + pageSize <= bytes.length; byteOffset += pageSize) {
+      const id = (position + byteOffset) / pageSize;
       const header = readPageHeader(bytes, byteOffset);
       const isTreePage = header.id === id && (header.flags === LEAF_PAGE || header.flags === BRANCH_PAGE);
-      if (this.#openPage !== undefined && !isTreePage) {
-        if (--this.#openPage.pagesLeft === 0)
-          this.#finishMultiPageLeaf(bytes, pendingLeafOffset, byteOffset + size);
+      if (this.#incompleteLeaf !== undefined && !isTreePage) {
+        if (--this.#incompleteLeaf.pagesLeft === 0)
+          this.#finishMultiPageLeaf(bytes, pendingLeafOffset, byteOffset + pageSize);
         continue;
       }
       // A valid page header where a leaf's overflow page was expected means that the leaf was freed and its pages
       // reused.
-      this.#openPage = undefined;
-      const page = bytes.subarray(byteOffset, byteOffset + size);
-      const isWithinSizeLimit = (1 + header.overflow) * size <= MAX_LEAF_BYTES;
+      this.#incompleteLeaf = undefined;
+      const page = bytes.subarray(byteOffset, byteOffset + pageSize);
+      const isWithinSizeLimit = (1 + header.overflow) * pageSize <= MAX_LEAF_BYTES;
       if (!isTreePage || header.flags !== LEAF_PAGE || header.count === 0 || !isWithinSizeLimit) {
-        this.sums.add(page, position + byteOffset);
+        this.sums.recordPageChecksums(page, position + byteOffset);
       } else if (header.overflow === 0) this.#recordLeafRowsOrChecksum(page, id, 0, position + byteOffset);
       else {
-        this.#openPage = {
+        this.#incompleteLeaf = {
           id,
           pagesLeft: header.overflow,
           overflow: header.overflow,
@@ -107,7 +108,7 @@ export class PageScanner {
         pendingLeafOffset = byteOffset;
       }
     }
-    this.#openPage?.parts.push(Buffer.from(bytes.subarray(pendingLeafOffset)));
+    this.#incompleteLeaf?.parts.push(Buffer.from(bytes.subarray(pendingLeafOffset)));
   }
 
   /** Returns the record of a leaf, or undefined if the page was not recorded as a leaf of etcd rows. */
@@ -127,8 +128,8 @@ export class PageScanner {
   }
 
   #finishMultiPageLeaf(bytes: Uint8Array, from: number, to: number): void {
-    const { id, overflow, start, parts } = this.#openPage!;
-    this.#openPage = undefined;
+    const { id, overflow, start, parts } = this.#incompleteLeaf!;
+    this.#incompleteLeaf = undefined;
     const page =
       parts.length === 0 ? bytes.subarray(from, to) : Buffer.concat([...parts, bytes.subarray(0, to)]);
     this.#recordLeafRowsOrChecksum(page, id, overflow, start);
@@ -136,12 +137,12 @@ export class PageScanner {
 
   #recordLeafRowsOrChecksum(page: Uint8Array, id: number, overflow: number, position: number): void {
     const leaf = tryParseLeaf(page, id);
-    if (leaf === undefined || !this.#digester.canDigest(leaf)) {
-      this.sums.add(page, position);
+    if (leaf === undefined || !this.#digester.hasOnlyValidKeyRows(leaf)) {
+      this.sums.recordPageChecksums(page, position);
       return;
     }
     const firstRow = this.#log.count;
-    this.#digester.digest(leaf, position, this.#log);
+    this.#digester.appendLeafRowsToLog(leaf, position, this.#log);
     this.#recordLeaf(id, firstRow, leaf.count, overflow);
   }
 
@@ -180,10 +181,10 @@ type HashRow = (bytes: Uint8Array, start: number, end: number, output: Buffer, o
 /** Turns the rows of a leaf of the `key` bucket into entries of a row log. */
 export class RowDigester {
   readonly #hashRow: HashRow;
-  readonly #keyHash = createKeyHasher();
-  readonly #key = { keyStart: 0, keyEnd: 0 };
+  readonly #keyHasher = createKeyHasher();
+  readonly #keyBounds = { keyStart: 0, keyEnd: 0 };
   /** Classifies the rows. Each row's class number is stored in the upper bits of its flags. */
-  readonly kubernetes = new KubernetesRows();
+  readonly kubernetesClassifier = new KubernetesRows();
 
   constructor(hashRow: HashRow) {
     this.#hashRow = hashRow;
@@ -193,7 +194,7 @@ export class RowDigester {
    * Whether every row has a revision as its key and a KeyValue as its value, within the ranges that the log
    * can store.
    */
-  canDigest(leaf: LeafPage): boolean {
+  hasOnlyValidKeyRows(leaf: LeafPage): boolean {
     const { bytes, count } = leaf;
     for (let i = 0; i < count; i++) {
       const start = leaf.keyStart(i);
@@ -203,7 +204,7 @@ export class RowDigester {
       if (bytes[start] !== 0 || bytes[start + 1]! > 0x1f) return false;
       if ((bytes[start + 9]! | bytes[start + 10]! | bytes[start + 11]! | bytes[start + 12]!) !== 0)
         return false;
-      if (!findUserKey(bytes, valueStart, leaf.valueEnd(i), this.#key)) return false;
+      if (!findUserKey(bytes, valueStart, leaf.valueEnd(i), this.#keyBounds)) return false;
     }
     return count > 0;
   }
@@ -212,16 +213,16 @@ export class RowDigester {
    * Appends the leaf's rows to `log`.
    * @param position where the leaf begins in the file, in bytes
    */
-  digest(leaf: LeafPage, position: number, log: RowLog): void {
+  appendLeafRowsToLog(leaf: LeafPage, position: number, log: RowLog): void {
     const { bytes, count } = leaf;
-    const keyHasher = this.#keyHash;
+    const keyHasher = this.#keyHasher;
     for (let i = 0; i < count; i++) {
       const start = leaf.keyStart(i);
       const valueStart = leaf.keyEnd(i);
       const end = leaf.valueEnd(i);
-      findUserKey(bytes, valueStart, end, this.#key);
-      keyHasher.hash(bytes, this.#key.keyStart, this.#key.keyEnd);
-      const tombstone = valueStart - start === TOMBSTONE_KEY_SIZE ? FLAG_TOMBSTONE : 0;
+      findUserKey(bytes, valueStart, end, this.#keyBounds);
+      keyHasher.hash(bytes, this.#keyBounds.keyStart, this.#keyBounds.keyEnd);
+      const tombstoneFlag = valueStart - start === TOMBSTONE_KEY_SIZE ? FLAG_TOMBSTONE : 0;
       const { batch, index } = log.append();
       const { f64, u32 } = batch;
       const f64Offset = index * ROW_F64;
@@ -233,7 +234,7 @@ export class RowDigester {
       u32[u32Offset + CRC] = crc32c(bytes.subarray(start, end));
       u32[u32Offset + KEY_LOW] = keyHasher.low;
       u32[u32Offset + KEY_HIGH] = keyHasher.high;
-      u32[u32Offset + FLAGS] = tombstone | (this.#classify(bytes, valueStart, end) << FLAG_BITS);
+      u32[u32Offset + FLAGS] = tombstoneFlag | (this.#classify(bytes, valueStart, end) << FLAG_BITS);
       this.#hashRow(bytes, start, end, batch.bytes, (u32Offset + HASH) * 4);
     }
   }
@@ -241,13 +242,13 @@ export class RowDigester {
   /** Classifies a row again, from its bytes. */
   reclassify(row: Uint8Array, isTombstone: boolean): number {
     const valueStart = isTombstone ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
-    findUserKey(row, valueStart, row.length, this.#key);
+    findUserKey(row, valueStart, row.length, this.#keyBounds);
     return this.#classify(row, valueStart, row.length);
   }
 
   #classify(bytes: Uint8Array, valueStart: number, end: number): number {
-    const { keyStart, keyEnd } = this.#key;
-    return this.kubernetes.classify(bytes, keyStart, keyEnd, valueStart, end);
+    const { keyStart, keyEnd } = this.#keyBounds;
+    return this.kubernetesClassifier.classify(bytes, keyStart, keyEnd, valueStart, end);
   }
 }
 
@@ -260,7 +261,7 @@ class StreamSums {
   #sums = new Uint32Array(1 << 12);
 
   /** Records the checksums of whole pages. */
-  add(pages: Uint8Array, position: number): void {
+  recordPageChecksums(pages: Uint8Array, position: number): void {
     const end = Math.ceil((position + pages.length) / UNIT);
     if (end > this.#sums.length) {
       const grownArray = new Uint32Array(Math.max(end, this.#sums.length * 2));
@@ -278,8 +279,8 @@ class StreamSums {
       read: (position, length) => {
         const bytes = source.read(position, length);
         for (let byteOffset = 0; byteOffset + UNIT <= length; byteOffset += UNIT) {
-          const sum = this.#sums[(position + byteOffset) / UNIT] ?? NONE;
-          if (sum !== NONE && crc32c(bytes.subarray(byteOffset, byteOffset + UNIT)) !== sum)
+          const expectedCrc = this.#sums[(position + byteOffset) / UNIT] ?? NONE;
+          if (expectedCrc !== NONE && crc32c(bytes.subarray(byteOffset, byteOffset + UNIT)) !== expectedCrc)
             throw corruptSpoolError();
         }
         return bytes;

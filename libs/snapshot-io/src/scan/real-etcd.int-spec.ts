@@ -37,7 +37,7 @@ for (const version of testedEtcdVersions('3.5')) {
     beforeAll(async () => {
       scratch = new ScratchFolder();
       cluster = await EtcdCluster.start({ version });
-      client = await cluster.client();
+      client = await cluster.createClient();
     });
     afterAll(async () => {
       await cluster.stop();

@@ -50,7 +50,7 @@ export class StreamScan {
 
   constructor(idKey: Uint8Array, spoolFd: number, spillFolder: string) {
     this.#spool = spoolFd;
-    this.#log = new RowLog({ openSpill: () => openAnonymousTempFile(spillFolder) });
+    this.#log = new RowLog({ openSpillFile: () => openAnonymousTempFile(spillFolder) });
     this.#digester = new RowDigester(createRowHasher(idKey));
     this.#scanner = new PageScanner(this.#digester, this.#log);
   }
@@ -159,45 +159,45 @@ function decodeBuckets(
   digester: RowDigester,
   log: RowLog,
 ): Analysis {
-  const runs = new RowRuns(log);
-  const buckets: BucketCount[] = [];
+  const rowRuns = new RowRuns(log);
+  const bucketCounts: BucketCount[] = [];
   const otherBuckets: OtherBucket[] = [];
-  const hash = new StatusHash();
+  const statusHash = new StatusHash();
   let tally: Tally | undefined;
   let remainingBytes = MAX_OTHER_BYTES;
   for (const bucket of file.buckets()) {
     const name = Buffer.from(bucket.name).toString('latin1');
-    hash.addBucket(bucket.name);
+    statusHash.addBucket(bucket.name);
     if (name === KEY_BUCKET) {
-      collectLeafRowRuns(bucket, scanner, digester, log, runs);
-      tally = tallyRowsAndCheckOrder(runs, digester);
-      hash.addRows(runs);
-      buckets.push({ name, sequence: bucket.sequence, rows: runs.count, bytes: tally.bytes });
+      collectLeafRowRuns(bucket, scanner, digester, log, rowRuns);
+      tally = tallyRowsAndCheckOrder(rowRuns, digester);
+      statusHash.addRows(rowRuns);
+      bucketCounts.push({ name, sequence: bucket.sequence, rows: rowRuns.count, bytes: tally.bytes });
     } else {
       const smallBucket = readSmallBucket(bucket, remainingBytes);
-      for (const { key, value } of smallBucket.rows) hash.addRow(key, value);
+      for (const { key, value } of smallBucket.rows) statusHash.addRow(key, value);
       const bytes = smallBucket.rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
       remainingBytes -= bytes;
       otherBuckets.push(smallBucket);
-      buckets.push({ name, sequence: bucket.sequence, rows: smallBucket.rows.length, bytes });
+      bucketCounts.push({ name, sequence: bucket.sequence, rows: smallBucket.rows.length, bytes });
     }
   }
   if (tally === undefined)
     throw new NotAnEtcdDatabase('the file has no bucket "key", so it is not an etcd database');
-  const meta = otherBuckets.find(({ name }) => Buffer.from(name).toString('latin1') === META_BUCKET);
-  const compactRevision = readCompactRevision(meta);
+  const metaBucket = otherBuckets.find(({ name }) => Buffer.from(name).toString('latin1') === META_BUCKET);
+  const compactRevision = readCompactRevision(metaBucket);
   return {
     decoded: true,
     pageSize: file.meta.pageSize,
     revision: Math.max(tally.lastMain, compactRevision),
     compactRevision,
-    statusHash: hash.value(),
-    buckets,
+    statusHash: statusHash.value(),
+    buckets: bucketCounts,
     others: otherBuckets,
     log: log.toShared(),
-    runs: runs.toShared(),
-    kubernetes: summarizeKubernetesData(tally.classes, runs, digester, source),
-    storageVersion: readMetaText(meta, 'storageVersion'),
+    runs: rowRuns.toShared(),
+    kubernetes: summarizeKubernetesData(tally.classes, rowRuns, digester, source),
+    storageVersion: readMetaText(metaBucket, 'storageVersion'),
   };
 }
 
@@ -234,11 +234,11 @@ function collectLeafRowRuns(
       continue;
     }
     if (leaf.page.count === 0) continue;
-    if (!digester.canDigest(leaf.page)) {
+    if (!digester.hasOnlyValidKeyRows(leaf.page)) {
       throw new NotDecodable(`page ${leaf.id} of the bucket "key" has a row that is not an etcd revision`);
     }
     const firstRow = log.count;
-    digester.digest(leaf.page, leaf.position, log);
+    digester.appendLeafRowsToLog(leaf.page, leaf.position, log);
     runs.add(firstRow, leaf.page.count);
   }
 }
@@ -246,13 +246,13 @@ function collectLeafRowRuns(
 /** Writes the revision key of row `i` to slot `i` of `keys`, and returns it. */
 function encodeRevisionKey({ f64, u32 }: RowBatch, i: number, keys: Uint8Array): Uint8Array {
   const keyOffset = i * TOMBSTONE_KEY_SIZE;
-  const tombstone = (u32[i * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) !== 0;
+  const isTombstone = (u32[i * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) !== 0;
   const size = writeRevisionKey(
     keys,
     keyOffset,
     f64[i * ROW_F64 + MAIN]!,
     u32[i * ROW_U32 + SUB]!,
-    tombstone,
+    isTombstone,
   );
   return keys.subarray(keyOffset, keyOffset + size);
 }
@@ -271,7 +271,7 @@ function tallyRowsAndCheckOrder(runs: RowRuns, digester: RowDigester): Tally {
   let bytes = 0;
   let lastMain = 0;
   let lastSub = -1;
-  const rowCountsByClass = new Uint32Array(digester.kubernetes.classes.length);
+  const rowCountsByClass = new Uint32Array(digester.kubernetesClassifier.classes.length);
   for (const { f64, u32, count } of runs.batches()) {
     for (let i = 0; i < count; i++) {
       const mainRevision = f64[i * ROW_F64 + MAIN]!;

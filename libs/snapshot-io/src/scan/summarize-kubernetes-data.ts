@@ -27,9 +27,9 @@ export function summarizeKubernetesData(
   digester: RowDigester,
   source: ByteSource,
 ): KubernetesFindings | undefined {
-  const { kubernetes } = digester;
+  const { kubernetesClassifier } = digester;
   const areAllClassesFinal = counts.every(
-    (count, classNumber) => count === 0 || !kubernetes.needsReclassification(classNumber),
+    (count, classNumber) => count === 0 || !kubernetesClassifier.needsReclassification(classNumber),
   );
   const finalCounts = areAllClassesFinal ? counts : reclassifyRows(counts, rows, digester, source);
   let kubernetesRowCount = 0;
@@ -39,7 +39,7 @@ export function summarizeKubernetesData(
     { provider: string; key: string; resources: string[]; values: number }
   >();
   for (const [classNumber, count] of finalCounts.entries()) {
-    const rowClass = kubernetes.classes[classNumber]!;
+    const rowClass = kubernetesClassifier.classes[classNumber]!;
     if (rowClass.prefix === undefined || count === 0) continue;
     kubernetesRowCount += count;
     prefixes.add(rowClass.prefix === '/' ? '/' : rowClass.prefix.slice(0, -1));
@@ -66,13 +66,13 @@ function reclassifyRows(
   digester: RowDigester,
   source: ByteSource,
 ): readonly number[] {
-  const { kubernetes } = digester;
+  const { kubernetesClassifier } = digester;
   const finalCounts = Array.from(counts);
   for (const { f64, u32, count } of rows.batches()) {
     for (let i = 0; i < count; i++) {
       const flags = u32[i * ROW_U32 + FLAGS]!;
       const previousClass = flags >>> FLAG_BITS;
-      if (!kubernetes.needsReclassification(previousClass)) continue;
+      if (!kubernetesClassifier.needsReclassification(previousClass)) continue;
       const row = source.read(f64[i * ROW_F64 + LOCATION]!, u32[i * ROW_U32 + LENGTH]!);
       if (crc32c(row) !== u32[i * ROW_U32 + CRC]!) throw corruptSpoolError();
       const newClass = digester.reclassify(row, (flags & FLAG_TOMBSTONE) !== 0);

@@ -33,30 +33,35 @@ export const OTHER_BUCKETS: Buckets = {
 export function encodeRow({ main, sub = 0, key, value, lease = 0n }: Write): Row {
   const revisionKey = Buffer.allocUnsafe(18);
   const size = writeRevisionKey(revisionKey, 0, main, sub, value === undefined);
-  const put = value === undefined ? 0 : main;
-  const numbers = { createRevision: put, modRevision: put, version: put === 0 ? 0 : 1, lease };
+  const putRevision = value === undefined ? 0 : main;
+  const numericFields = {
+    createRevision: putRevision,
+    modRevision: putRevision,
+    version: putRevision === 0 ? 0 : 1,
+    lease,
+  };
   const keyBytes = Buffer.from(key);
   const valueBytes = Buffer.from(value ?? '');
   const out = Buffer.allocUnsafe(64 + keyBytes.length + valueBytes.length);
   return [
     revisionKey.subarray(0, size),
-    out.subarray(0, writeKeyValue(out, 0, keyBytes, numbers, valueBytes)),
+    out.subarray(0, writeKeyValue(out, 0, keyBytes, numericFields, valueBytes)),
   ];
 }
 
 /** Builds a compact bbolt file. Each bucket's sequence number is its position. */
 export function buildBboltFile(buckets: Buckets, pageSize = 4096): Buffer {
-  const sorted = Object.entries(buckets)
+  const sortedBuckets = Object.entries(buckets)
     .map(([name, rows]) => [Buffer.from(name), rows] as const)
     .sort(([a], [b]) => a.compare(b));
   const planner = new BoltPlanner({ pageSize });
-  sorted.forEach(([name, rows], i) => {
+  sortedBuckets.forEach(([name, rows], i) => {
     planner.startBucket(name, BigInt(i));
     for (const [key, value] of rows) planner.addRow(key.length, value.length);
   });
   const parts: Buffer[] = [];
   const writer = new BoltWriter(planner.finish(), (bytes) => parts.push(Buffer.from(bytes)));
-  for (const [name, rows] of sorted) {
+  for (const [name, rows] of sortedBuckets) {
     writer.startBucket(name);
     for (const [key, value] of rows) writer.writeRow(key, value);
   }
@@ -89,9 +94,9 @@ export function writePageHeader(
   pageSize: number,
   header: { readonly id?: number; readonly flags: number; readonly count: number; readonly overflow: number },
 ): void {
-  const at = page * pageSize;
-  file.writeBigUInt64LE(BigInt(header.id ?? page), at);
-  file.writeUInt16LE(header.flags, at + 8);
-  file.writeUInt16LE(header.count, at + 10);
-  file.writeUInt32LE(header.overflow, at + 12);
+  const pageOffset = page * pageSize;
+  file.writeBigUInt64LE(BigInt(header.id ?? page), pageOffset);
+  file.writeUInt16LE(header.flags, pageOffset + 8);
+  file.writeUInt16LE(header.count, pageOffset + 10);
+  file.writeUInt32LE(header.overflow, pageOffset + 12);
 }

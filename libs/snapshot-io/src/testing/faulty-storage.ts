@@ -19,31 +19,38 @@ interface FaultyStorage {
 }
 
 /**
- * Wraps a storage so that it crashes at request number `at`, counted from 1, and fails every later request.
+ * Wraps a storage so that it crashes at request number `crashAtRequest`, counted from 1, and fails every later request.
  *
  * @param when `before`: the request is never made; `after`: it is made, but its response is lost
  */
-export function faultyStorage(real: Storage, at: number, when: 'before' | 'after'): FaultyStorage {
+export function createCrashingStorage(
+  real: Storage,
+  crashAtRequest: number,
+  when: 'before' | 'after',
+): FaultyStorage {
   const requests: string[] = [];
-  const bound = bindStorageMethods(real);
-  async function request<T>(what: string, make: () => Promise<T>): Promise<T> {
-    const number = requests.push(what);
-    if (number > at || (number === at && when === 'before')) throw new Crash(what);
-    const answer = await make();
-    if (number === at) throw new Crash(what);
+  const boundStorage = bindStorageMethods(real);
+  async function runRequestOrCrash<T>(description: string, sendRequest: () => Promise<T>): Promise<T> {
+    const requestNumber = requests.push(description);
+    if (requestNumber > crashAtRequest || (requestNumber === crashAtRequest && when === 'before'))
+      throw new Crash(description);
+    const answer = await sendRequest();
+    if (requestNumber === crashAtRequest) throw new Crash(description);
     return answer;
   }
   return {
     requests,
     storage: {
-      ...bound,
-      put: (name, ...rest) => request(`put ${name}`, () => bound.put(name, ...rest)),
-      get: (name, ...rest) => request(`get ${name}`, () => bound.get(name, ...rest)),
-      stat: (name, ...rest) => request(`stat ${name}`, () => bound.stat(name, ...rest)),
+      ...boundStorage,
+      put: (name, ...rest) => runRequestOrCrash(`put ${name}`, () => boundStorage.put(name, ...rest)),
+      get: (name, ...rest) => runRequestOrCrash(`get ${name}`, () => boundStorage.get(name, ...rest)),
+      stat: (name, ...rest) => runRequestOrCrash(`stat ${name}`, () => boundStorage.stat(name, ...rest)),
       async *list(prefix, ...rest) {
-        yield* await request(`list ${prefix}`, () => Promise.resolve(bound.list(prefix, ...rest)));
+        yield* await runRequestOrCrash(`list ${prefix}`, () =>
+          Promise.resolve(boundStorage.list(prefix, ...rest)),
+        );
       },
-      now: () => request('now', () => bound.now()),
+      now: () => runRequestOrCrash('now', () => boundStorage.now()),
     },
   };
 }

@@ -8,7 +8,7 @@ export {
   walkBuckets,
   type Write,
 } from './etcd-file.ts';
-export { Crash, faultyStorage, withStorage } from './faulty-storage.ts';
+export { Crash, createCrashingStorage, withStorage } from './faulty-storage.ts';
 export { listOpenFiles } from './open-files.ts';
 export { compressLzw, createZip } from './archive-fixtures.ts';
 export { CONFIG, putSnapshot, type PutSnapshot } from './put-snapshot.ts';

@@ -12,9 +12,9 @@ export function createSeededRandom(seed: number): () => number {
 }
 
 interface RandomWritesOptions {
-  readonly chance: () => number;
+  readonly random: () => number;
   /** The share of writes that change several keys at once. */
-  readonly transactions: number;
+  readonly transactionShare: number;
 }
 
 /**
@@ -22,24 +22,24 @@ interface RandomWritesOptions {
  */
 export class RandomWrites {
   readonly #client: EtcdClient;
-  readonly #chance: () => number;
-  readonly #transactions: number;
+  readonly #random: () => number;
+  readonly #transactionShare: number;
   readonly #leases: bigint[] = [];
 
-  constructor(client: EtcdClient, { chance, transactions }: RandomWritesOptions) {
+  constructor(client: EtcdClient, { random, transactionShare }: RandomWritesOptions) {
     this.#client = client;
-    this.#chance = chance;
-    this.#transactions = transactions;
+    this.#random = random;
+    this.#transactionShare = transactionShare;
   }
 
   async write(times: number): Promise<void> {
     for (let i = 0; i < times; i++) {
-      const kind = this.#chance();
-      if (kind < this.#transactions) await this.#client.txn(this.#randomOperations());
-      else if (kind < 0.85)
+      const randomFraction = this.#random();
+      if (randomFraction < this.#transactionShare) await this.#client.txn(this.#randomOperations());
+      else if (randomFraction < 0.85)
         await this.#client.put(this.#randomKey(), this.#randomValue(), await this.#maybePickLease());
-      else if (kind < 0.95) await this.#client.delete(this.#randomKey());
-      else if (kind < 0.97)
+      else if (randomFraction < 0.95) await this.#client.delete(this.#randomKey());
+      else if (randomFraction < 0.97)
         await this.#client.delete(
           `/random/${this.#randomIntBelow(10)}`,
           `/random/${this.#randomIntBelow(10)}~`,
@@ -50,7 +50,7 @@ export class RandomWrites {
   }
 
   async #maybePickLease(): Promise<bigint | undefined> {
-    if (this.#chance() > 0.1) return undefined;
+    if (this.#random() > 0.1) return undefined;
     if (this.#leases.length < 5)
       this.#leases.push(await this.#client.grantLease(600 + this.#randomIntBelow(600)));
     return this.#leases[this.#randomIntBelow(this.#leases.length)];
@@ -59,7 +59,7 @@ export class RandomWrites {
   #randomOperations(): WriteOperation[] {
     const keys = new Set(Array.from({ length: 2 + this.#randomIntBelow(6) }, () => this.#randomKey()));
     return Array.from(keys, (key) =>
-      this.#chance() < 0.2 ? { delete: key } : { key, value: this.#randomValue() },
+      this.#random() < 0.2 ? { delete: key } : { key, value: this.#randomValue() },
     );
   }
 
@@ -68,10 +68,10 @@ export class RandomWrites {
   }
 
   #randomValue(): string {
-    return String(this.#chance()).repeat(this.#randomIntBelow(40));
+    return String(this.#random()).repeat(this.#randomIntBelow(40));
   }
 
-  #randomIntBelow(most: number): number {
-    return Math.floor(this.#chance() * most);
+  #randomIntBelow(upperBound: number): number {
+    return Math.floor(this.#random() * upperBound);
   }
 }

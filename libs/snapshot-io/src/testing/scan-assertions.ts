@@ -9,22 +9,22 @@ export function createFixedRandom(): () => number {
   return () => (state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0) / 2 ** 32;
 }
 
-/** Generates writes with values of up to `most` bytes. Some are deletions, and some share a transaction. */
-export function generateWrites(count: number, most: number): Write[] {
-  const next = createFixedRandom();
+/** Generates writes with values of up to `maxValueBytes` bytes. Some are deletions, and some share a transaction. */
+export function generateWrites(count: number, maxValueBytes: number): Write[] {
+  const random = createFixedRandom();
   let main = 1;
   let sub = 0;
   return Array.from({ length: count }, (_, i): Write => {
-    if (next() < 0.2 && i > 0) sub++;
-    else [main, sub] = [main + 1 + Math.floor(next() * 3), 0];
-    const key = `/registry/pods/default/web-${Math.floor(next() * 40)}`;
-    const size = Math.floor(next() ** 3 * most);
+    if (random() < 0.2 && i > 0) sub++;
+    else [main, sub] = [main + 1 + Math.floor(random() * 3), 0];
+    const key = `/registry/pods/default/web-${Math.floor(random() * 40)}`;
+    const size = Math.floor(random() ** 3 * maxValueBytes);
     return {
       main,
       sub,
       key,
-      value: next() < 0.1 ? undefined : Buffer.alloc(size, i),
-      lease: next() < 0.2 ? 77n : 0n,
+      value: random() < 0.1 ? undefined : Buffer.alloc(size, i),
+      lease: random() < 0.2 ? 77n : 0n,
     };
   });
 }
@@ -36,33 +36,39 @@ export function requireDecoded(analysis: Analysis): DecodedFile {
 
 /** Asserts that a scan found the same as a plain tree walk of the same bytes. */
 export function expectMatchesPlainWalk(analysis: Analysis, file: Uint8Array): void {
-  const found = requireDecoded(analysis);
+  const decodedFile = requireDecoded(analysis);
   const buckets = walkBuckets(file);
-  const key = buckets.find(({ name }) => name === 'key')!;
-  const rows = listScannedRows(found, file);
-  expect(rows.length).toBe(key.rows.length);
-  const differs = rows.findIndex(({ bytes }, i) => !bytes.equals(Buffer.concat(key.rows[i]!)));
-  expect(differs).toBe(-1);
+  const keyBucket = buckets.find(({ name }) => name === 'key')!;
+  const rows = listScannedRows(decodedFile, file);
+  expect(rows.length).toBe(keyBucket.rows.length);
+  const firstMismatchIndex = rows.findIndex(
+    ({ bytes }, i) => !bytes.equals(Buffer.concat(keyBucket.rows[i]!)),
+  );
+  expect(firstMismatchIndex).toBe(-1);
   expect(
-    found.others.map(({ name, sequence, rows: all }) => [
+    decodedFile.others.map(({ name, sequence, rows: bucketRows }) => [
       Buffer.from(name).toString('latin1'),
       sequence,
-      all.map(({ key: k, value }) => [Buffer.from(k), Buffer.from(value)]),
+      bucketRows.map(({ key: k, value }) => [Buffer.from(k), Buffer.from(value)]),
     ]),
   ).toEqual(
     buckets
       .filter(({ name }) => name !== 'key')
-      .map(({ name, sequence, rows: all }) => [name, sequence, all]),
+      .map(({ name, sequence, rows: bucketRows }) => [name, sequence, bucketRows]),
   );
-  const sizeOf = (all: readonly Row[]): number => all.reduce((sum, [k, v]) => sum + k.length + v.length, 0);
-  expect(found.buckets).toEqual(
-    buckets.map(({ name, sequence, rows: all }) => ({
+  const sumRowBytes = (bucketRows: readonly Row[]): number =>
+    bucketRows.reduce((sum, [k, v]) => sum + k.length + v.length, 0);
+  expect(decodedFile.buckets).toEqual(
+    buckets.map(({ name, sequence, rows: bucketRows }) => ({
       name,
       sequence,
-      rows: all.length,
-      bytes: sizeOf(all),
+      rows: bucketRows.length,
+      bytes: sumRowBytes(bucketRows),
     })),
   );
-  const hashed = buckets.flatMap(({ name, rows: all }) => [Buffer.from(name, 'latin1'), ...all.flat()]);
-  expect(found.statusHash).toBe(crc32c(Buffer.concat(hashed)));
+  const statusHashInput = buckets.flatMap(({ name, rows: bucketRows }) => [
+    Buffer.from(name, 'latin1'),
+    ...bucketRows.flat(),
+  ]);
+  expect(decodedFile.statusHash).toBe(crc32c(Buffer.concat(statusHashInput)));
 }

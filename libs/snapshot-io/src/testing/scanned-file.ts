@@ -36,7 +36,8 @@ export class ScratchFolder {
     const fd = openSync(file, 'w+');
     rmSync(file);
     this.#open.push(fd);
-    for (let done = 0; done < bytes.length;) done += writeSync(fd, bytes, done);
+    for (let writtenBytes = 0; writtenBytes < bytes.length;)
+      writtenBytes += writeSync(fd, bytes, writtenBytes);
     return fd;
   }
 
@@ -71,22 +72,22 @@ export function scanInSlices(
   } = {},
 ): ScanResult {
   const { idKey = ID_KEY, spool = scratch.openUnlinkedFile(file) } = options;
-  const stream = new StreamScan(idKey, spool, scratch.folder);
+  const streamScan = new StreamScan(idKey, spool, scratch.folder);
   const digest = new TrailerAwareHash();
-  for (let at = 0, turn = 0; at < file.length; turn++) {
-    const size = slices[turn % slices.length]!;
+  for (let offset = 0, sliceIndex = 0; offset < file.length; sliceIndex++) {
+    const size = slices[sliceIndex % slices.length]!;
     // Overwrite each slab after use, as the real ring buffer does, to catch code that keeps a reference to
     // it.
-    const slab = Buffer.from(file.subarray(at, at + size));
-    stream.push(slab);
-    digest.push(slab);
-    slab.fill(0xdd);
-    at += size;
+    const sliceCopy = Buffer.from(file.subarray(offset, offset + size));
+    streamScan.push(sliceCopy);
+    digest.push(sliceCopy);
+    sliceCopy.fill(0xdd);
+    offset += size;
   }
   const hasTrailer = options.trailer ?? false;
   return {
     ...digest.finish(hasTrailer),
-    ...stream.finish(hasTrailer, options.onRevision ?? (() => undefined)),
+    ...streamScan.finish(hasTrailer, options.onRevision ?? (() => undefined)),
   };
 }
 
@@ -103,24 +104,27 @@ interface ScannedRow {
 /** Returns the rows that a scan found, in order, after verifying each row's checksums against the file. */
 export function listScannedRows({ log, runs }: DecodedFile, file: Uint8Array): ScannedRow[] {
   const rows: ScannedRow[] = [];
-  const hash = createRowHasher(ID_KEY);
-  const expected = Buffer.alloc(16);
+  const hashRow = createRowHasher(ID_KEY);
+  const expectedHash = Buffer.alloc(16);
   for (const { f64, u32, bytes, count } of RowRuns.fromShared(RowLog.fromShared(log), runs).batches()) {
     for (let i = 0; i < count; i++) {
-      const f = i * ROW_F64;
-      const u = i * ROW_U32;
-      const start = f64[f + LOCATION]!;
-      const row = Buffer.from(file.subarray(start, start + u32[u + LENGTH]!));
-      hash(row, 0, row.length, expected, 0);
-      const place = (u + HASH) * 4;
-      if (u32[u + CRC] !== crc32c(row) || !bytes.subarray(place, place + 16).equals(expected))
+      const f64Offset = i * ROW_F64;
+      const u32Offset = i * ROW_U32;
+      const start = f64[f64Offset + LOCATION]!;
+      const row = Buffer.from(file.subarray(start, start + u32[u32Offset + LENGTH]!));
+      hashRow(row, 0, row.length, expectedHash, 0);
+      const hashByteOffset = (u32Offset + HASH) * 4;
+      if (
+        u32[u32Offset + CRC] !== crc32c(row) ||
+        !bytes.subarray(hashByteOffset, hashByteOffset + 16).equals(expectedHash)
+      )
         throw new Error(`row ${rows.length} does not match the bytes at ${start}`);
       rows.push({
-        main: f64[f + MAIN]!,
-        sub: u32[u + SUB]!,
-        tombstone: (u32[u + FLAGS]! & FLAG_TOMBSTONE) !== 0,
+        main: f64[f64Offset + MAIN]!,
+        sub: u32[u32Offset + SUB]!,
+        tombstone: (u32[u32Offset + FLAGS]! & FLAG_TOMBSTONE) !== 0,
         bytes: row,
-        keyHash: `${u32[u + KEY_LOW]!}:${u32[u + KEY_HIGH]!}`,
+        keyHash: `${u32[u32Offset + KEY_LOW]!}:${u32[u32Offset + KEY_HIGH]!}`,
       });
     }
   }

@@ -4,7 +4,11 @@ import { type OpenedChunk, type OpenJob } from './thread-messages.ts';
 /** Verifies, decrypts and decompresses a chunk. @throws KlosetStoreError */
 export function decryptAndDecompressChunk(job: OpenJob): OpenedChunk {
   const chunk = verifyAndOpenChunk(job);
-  return { kind: chunk.kind, index: toTransferable(chunk.index()), values: toTransferable(chunk.values()) };
+  return {
+    kind: chunk.kind,
+    index: toTransferable(chunk.decryptIndex()),
+    values: toTransferable(chunk.decryptValues()),
+  };
 }
 
 /**

@@ -26,7 +26,7 @@ const MAX_IDLE_BYTES = 64 * 1024 * 1024;
 interface IdleThread {
   readonly kind: ThreadKind;
   readonly worker: Worker;
-  readonly end: NodeJS.Timeout;
+  readonly idleTimer: NodeJS.Timeout;
 }
 
 const idleThreads: IdleThread[] = [];
@@ -63,7 +63,7 @@ export async function releaseThread(worker: Worker, kind: ThreadKind): Promise<v
     return;
   }
   const idleTimer = setTimeout(() => void removeFromIdle(entry).terminate(), MAX_IDLE_MS).unref();
-  const entry = { kind, worker, end: idleTimer };
+  const entry = { kind, worker, idleTimer };
   idleThreads.push(entry);
   const onThreadGone = (): void => void removeFromIdle(entry);
   worker.once('error', onThreadGone).once('exit', onThreadGone).unref();
@@ -71,7 +71,7 @@ export async function releaseThread(worker: Worker, kind: ThreadKind): Promise<v
 
 function removeFromIdle(entry: IdleThread): Worker {
   idleThreads.splice(idleThreads.indexOf(entry), 1);
-  clearTimeout(entry.end);
+  clearTimeout(entry.idleTimer);
   removeListeners(entry.worker);
   entry.worker.ref();
   return entry.worker;

@@ -11,9 +11,9 @@ import { type KeyHashes, type KeyHashesJob } from './thread-messages.ts';
  */
 export function hashChunkKeys({ chunk, seed }: KeyHashesJob): KeyHashes {
   const openedChunk = verifyAndOpenChunk(chunk);
-  const index = openedChunk.index();
+  const index = openedChunk.decryptIndex();
   let rows = decodeRowsPayload(index, undefined);
-  if (hasRawRows(rows)) rows = decodeRowsPayload(index, openedChunk.values());
+  if (hasRawRows(rows)) rows = decodeRowsPayload(index, openedChunk.decryptValues());
   const hasher = createKeyHasher(seed);
   const hashes = new Uint32Array(rows.count * 2);
   for (let row = 0; row < rows.count; row++) {

@@ -15,7 +15,7 @@ import { WorkerThreads } from './worker-threads.ts';
 import { type ChunkJob, type MadeChunk, type OpenJob } from './thread-messages.ts';
 
 const ring = createOwnerRing(createMasterBundle());
-const cluster = ring.clusterIdOf('prod');
+const cluster = ring.getClusterId('prod');
 const target = { publicKey: ring.dataPublicKey(1), store: ring.store, cluster, epoch: 1 };
 const rows: Row[] = Array.from({ length: 20 }, (_, i) =>
   encodeRow({ main: 2 + i, key: `key-${i % 3}`, value: i % 5 === 4 ? undefined : `value ${i}` }),
@@ -89,8 +89,8 @@ describe('worker threads', () => {
     expect(kind).toBe('rows');
     const decoded = decodeRowsPayload(index, values);
     const all = rows.slice(3, 17).map((row, i) => {
-      const out = Buffer.alloc(decoded.size(i));
-      decoded.write(i, out, 0);
+      const out = Buffer.alloc(decoded.boltRowSize(i));
+      decoded.writeBoltRow(i, out, 0);
       return out.equals(Buffer.concat(row));
     });
     expect(all).toEqual(new Array(14).fill(true));
@@ -168,7 +168,7 @@ describe('worker threads', () => {
       threads.openChunk(openJob(made, { bytes: corruptBytes })),
       threads.openChunk(openJob(made)),
       threads.makeChunk({ ...rowsJob(), spool: 9999 }),
-      threads.openChunk(openJob(made, { cluster: ring.clusterIdOf('test') })),
+      threads.openChunk(openJob(made, { cluster: ring.getClusterId('test') })),
       threads.openChunk(openJob(made, { privateKeys: [] })),
       threads.openChunk(openJob(made)),
     ];

@@ -24,9 +24,9 @@ interface Thread {
   readonly kind: ThreadKind;
   readonly worker: Worker;
   /** Whether the thread is scanning a stream that has not ended. */
-  scans: boolean;
+  isScanning: boolean;
   /** The number of unanswered jobs. */
-  jobs: number;
+  pendingJobCount: number;
 }
 
 interface PendingJob {
@@ -60,11 +60,11 @@ export interface DigestedStream {
  * The pool of worker threads of one backup or restore. Threads are started on demand and released by `close`.
  */
 export class WorkerThreads {
-  readonly most: number;
+  readonly maxThreads: number;
   readonly #jobsPerThread: number;
   readonly #threads: Thread[] = [];
   readonly #pendingJobs = new Map<number, PendingJob>();
-  readonly #queue: (() => void)[] = [];
+  readonly #threadWaiters: (() => void)[] = [];
   #nextId = 0;
   #failure: Error | undefined;
 
@@ -74,7 +74,7 @@ export class WorkerThreads {
    *   processing one chunk
    */
   constructor(maxThreads: number, jobsPerThread = JOBS_PER_THREAD) {
-    this.most = maxThreads;
+    this.maxThreads = maxThreads;
     this.#jobsPerThread = jobsPerThread;
   }
 
@@ -82,13 +82,13 @@ export class WorkerThreads {
    * Starts a thread that receives a stream, and creates chunks afterwards. @returns a function that sends it
    * messages
    */
-  startStream(
+  startStreamThread(
     setup: StreamSetup,
     onMessage: (message: FromThread) => void,
     onFailure: (error: Error) => void,
   ): (message: ToThread) => void {
     const thread = this.#startThread(setup.scan === undefined ? 'chunks' : 'scan', onMessage, onFailure);
-    thread.scans = true;
+    thread.isScanning = true;
     const postToThread = (message: ToThread): void => {
       thread.worker.postMessage(message);
     };
@@ -110,7 +110,7 @@ export class WorkerThreads {
    * Encodes a chunk and encrypts it for staging, from where another worker passes it to {@link encryptPackedChunk}.
    * It waits first if all threads are busy.
    */
-  async packChunk(job: Omit<PackJob, 'kind'>): Promise<Uint8Array<ArrayBuffer>> {
+  async packChunkForStaging(job: Omit<PackJob, 'kind'>): Promise<Uint8Array<ArrayBuffer>> {
     return ((await this.#submit({ kind: 'pack', ...job })) as PackedChunk).bytes;
   }
 
@@ -152,16 +152,17 @@ export class WorkerThreads {
   /** Starts hashing a stream in the background. One thread hashes all its parts, in order. */
   startDigest(): DigestedStream {
     if (this.#failure !== undefined) throw this.#failure;
-    const stream = this.#nextId++;
-    const thread = this.#threads.length < this.most ? this.#startThread('chunks') : this.#threads.at(-1)!;
+    const streamId = this.#nextId++;
+    const thread =
+      this.#threads.length < this.maxThreads ? this.#startThread('chunks') : this.#threads.at(-1)!;
     return {
       lag: DIGEST_LAG,
       update: async (bytes) => {
-        const job = { kind: 'digest', stream, bytes } as const;
+        const job = { kind: 'digest', stream: streamId, bytes } as const;
         return ((await this.#sendJobToThread(thread, job, [bytes.buffer])) as Digested).bytes;
       },
       finish: async () =>
-        (await this.#sendJobToThread(thread, { kind: 'end-digest', stream })) as StreamDigest,
+        (await this.#sendJobToThread(thread, { kind: 'end-digest', stream: streamId })) as StreamDigest,
     };
   }
 
@@ -172,8 +173,10 @@ export class WorkerThreads {
     await Promise.all(
       this.#threads
         .splice(0)
-        .map(({ worker, kind, jobs, scans }) =>
-          isHealthy && jobs === 0 && !scans ? releaseThread(worker, kind) : worker.terminate(),
+        .map(({ worker, kind, pendingJobCount, isScanning }) =>
+          isHealthy && pendingJobCount === 0 && !isScanning
+            ? releaseThread(worker, kind)
+            : worker.terminate(),
         ),
     );
   }
@@ -183,8 +186,8 @@ export class WorkerThreads {
     while (thread === undefined) {
       // Check for a failure before choosing a thread, so that no thread is started after a failure.
       if (this.#failure !== undefined) throw this.#failure;
-      thread = this.#pickThread();
-      if (thread === undefined) await new Promise<void>((resolve) => this.#queue.push(resolve));
+      thread = this.#pickOrStartThread();
+      if (thread === undefined) await new Promise<void>((resolve) => this.#threadWaiters.push(resolve));
     }
     return this.#sendJobToThread(thread, job, transfer);
   }
@@ -192,29 +195,31 @@ export class WorkerThreads {
   async #sendJobToThread(thread: Thread, job: ThreadJob, transfer: ArrayBuffer[] = []): Promise<JobResult> {
     if (this.#failure !== undefined) throw this.#failure;
     const id = this.#nextId++;
-    const answer = new Promise<JobResult>((resolve, reject) => {
+    const resultPromise = new Promise<JobResult>((resolve, reject) => {
       this.#pendingJobs.set(id, { resolve, reject });
     });
-    thread.jobs++;
+    thread.pendingJobCount++;
     try {
       thread.worker.postMessage({ kind: 'job', id, job } satisfies ToThread, transfer);
-      return await answer;
+      return await resultPromise;
     } finally {
       this.#pendingJobs.delete(id);
-      thread.jobs--;
-      this.#queue.shift()?.();
+      thread.pendingJobCount--;
+      this.#threadWaiters.shift()?.();
     }
   }
 
-  #pickThread(): Thread | undefined {
+  #pickOrStartThread(): Thread | undefined {
     const [firstThread, ...otherThreads] = this.#threads;
     const idlestThread = otherThreads.reduce(
-      (a, b) => (a !== undefined && b.jobs >= a.jobs ? a : b),
+      (a, b) => (a !== undefined && b.pendingJobCount >= a.pendingJobCount ? a : b),
       firstThread,
     );
-    if (idlestThread !== undefined && idlestThread.jobs < this.#jobsPerThread) return idlestThread;
-    if (this.#threads.length < this.most) return this.#startThread('chunks');
-    return idlestThread !== undefined && idlestThread.jobs < JOBS_PER_THREAD ? idlestThread : undefined;
+    if (idlestThread !== undefined && idlestThread.pendingJobCount < this.#jobsPerThread) return idlestThread;
+    if (this.#threads.length < this.maxThreads) return this.#startThread('chunks');
+    return idlestThread !== undefined && idlestThread.pendingJobCount < JOBS_PER_THREAD
+      ? idlestThread
+      : undefined;
   }
 
   #startThread(
@@ -223,17 +228,17 @@ export class WorkerThreads {
     onFailure: (error: Error) => void = () => undefined,
   ): Thread {
     const worker = acquireThread(kind);
-    const thread: Thread = { kind, worker, scans: false, jobs: 0 };
+    const thread: Thread = { kind, worker, isScanning: false, pendingJobCount: 0 };
     this.#threads.push(thread);
     const failPendingJobs = (error: Error): void => {
       const failure = (this.#failure ??= error);
       for (const { reject } of this.#pendingJobs.values()) reject(failure);
       this.#pendingJobs.clear();
-      for (const wake of this.#queue.splice(0)) wake();
+      for (const wake of this.#threadWaiters.splice(0)) wake();
       onFailure(failure);
     };
     worker.on('message', (message: FromThread) => {
-      if (message.kind === 'scanned') thread.scans = false;
+      if (message.kind === 'scanned') thread.isScanning = false;
       if (message.kind === 'done') this.#takePendingJob(message.id)?.resolve(message.result);
       else if (message.kind !== 'failed') onMessage(message);
       else if (message.id === undefined) failPendingJobs(deserializeError(message.error));

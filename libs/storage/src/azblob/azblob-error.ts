@@ -115,10 +115,11 @@ export function translateAzureError(
 ): unknown {
   if (error instanceof StorageError || !isError(error)) return error;
   const description = classifyError(error);
-  const isSkewed = description === credentialsRejected && Math.abs(clockOffset ?? 0) > MAX_CLOCK_SKEW_MS;
+  const isClockSkewError =
+    description === credentialsRejected && Math.abs(clockOffset ?? 0) > MAX_CLOCK_SKEW_MS;
   const context = { server: getErrorCode(error), status: getHttpStatus(error) };
   return operationError(
-    isSkewed ? CLOCK_SKEW : description,
+    isClockSkewError ? CLOCK_SKEW : description,
     operation,
     describeLocation(address),
     context,

@@ -29,7 +29,7 @@ export function createAzblobStorage(azure: AzblobConnection): Storage {
     lock: createBlobLock(azure),
     versions: createBlobVersions(azure),
     // Report the lifecycle rules as unknown, because they are only available through Azure's management API.
-    lifecycle: { rules: () => Promise.resolve(undefined) },
+    lifecycle: { readRules: () => Promise.resolve(undefined) },
 
     async put(name, parts, { signal } = {}) {
       assertObjectName(name);
@@ -48,12 +48,12 @@ export function createAzblobStorage(azure: AzblobConnection): Storage {
 
     async *list(prefix, options = {}) {
       assertPrefix(prefix);
-      yield* listing.objects(prefix, options);
+      yield* listing.listObjects(prefix, options);
     },
 
     async folders(prefix, { signal } = {}) {
       assertPrefix(prefix);
-      return listing.folders(prefix, signal);
+      return listing.listFolders(prefix, signal);
     },
 
     async delete(name, { signal } = {}) {

@@ -23,7 +23,7 @@ export function createBlobLock(azure: AzblobConnection): ObjectLock {
   return {
     requestedTerms: azure.address.lock,
 
-    verify: ({ signal } = {}) => verifyLockEnforcement(azure, signal),
+    verifyEnforcement: ({ signal } = {}) => verifyLockEnforcement(azure, signal),
 
     async getLock(name, { signal } = {}) {
       assertObjectName(name);
@@ -172,9 +172,9 @@ function createLockProbe(azure: AzblobConnection, abortSignal: AbortSignal): Loc
     exists: async (version) => (await readBlobProperties(azure, name, version, abortSignal)) !== undefined,
     // Only previous versions can be deleted by version id. Deleting the blob first turns the current version
     // into a previous one.
-    remove: async (version) =>
+    tryDeleteVersion: async (version) =>
       (version !== currentVersion || (await tryDeleteVersion(undefined))) && tryDeleteVersion(version),
-    refusal(error) {
+    interpretPutError(error) {
       if ([400, 409].includes(getHttpStatus(error) ?? 0)) return NOT_LOCKABLE;
       if (getHttpStatus(error) !== 403) return undefined;
       return {

@@ -24,9 +24,9 @@ export function createBlobVersions(azure: AzblobConnection): Required<ObjectVers
       assertPrefix(prefix);
       const deletedObjects: ObjectInfo[] = [];
       /** The listing groups versions by blob, oldest first. */
-      let newestVersion: (ObjectInfo & { readonly isThere: boolean }) | undefined;
+      let newestVersion: (ObjectInfo & { readonly hasCurrentVersion: boolean }) | undefined;
       const recordIfDeleted = (): void => {
-        if (newestVersion?.isThere !== false) return;
+        if (newestVersion?.hasCurrentVersion !== false) return;
         const { name, size, modified } = newestVersion;
         deletedObjects.push({ name, size, modified });
       };
@@ -41,7 +41,7 @@ export function createBlobVersions(azure: AzblobConnection): Required<ObjectVers
             name,
             size: properties.contentLength ?? 0,
             modified: properties.lastModified,
-            isThere: isCurrent || (newestVersion?.name === name && newestVersion.isThere),
+            hasCurrentVersion: isCurrent || (newestVersion?.name === name && newestVersion.hasCurrentVersion),
           };
         }
         marker = page.next;

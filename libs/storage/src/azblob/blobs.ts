@@ -44,13 +44,13 @@ export async function putBlobIfAbsent(
 ): Promise<'created' | 'exists'> {
   const body = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
   const { chunkClass, lock, prefix } = azure.address;
-  const policy = lock && {
+  const immutabilityOptions = lock && {
     expiriesOn: new Date(azure.clock.now() + lock.days * 86_400_000),
     policyMode: lock.mode === 'compliance' ? ('Locked' as const) : ('Unlocked' as const),
   };
   // If the upload does not lock the policy, a second request does. A retried put must still make that
   // request.
-  const mayNeedLockRequest = policy?.policyMode === 'Locked' && !azure.locksAtPut;
+  const mayNeedLockRequest = immutabilityOptions?.policyMode === 'Locked' && !azure.locksAtPut;
   const isRetryWithPendingLock = azure.toLock.has(name);
   if (mayNeedLockRequest) azure.toLock.add(name);
   const outcome = await azure.request<'created' | 'exists'>(
@@ -64,7 +64,7 @@ export async function putBlobIfAbsent(
           conditions: { ifNoneMatch: '*' },
           blobHTTPHeaders: { blobContentType: 'application/octet-stream' },
           ...(chunkClass !== undefined && name.includes('/chunks/') && { tier: chunkClass }),
-          ...(policy && { immutabilityPolicy: policy }),
+          ...(immutabilityOptions && { immutabilityPolicy: immutabilityOptions }),
         });
         return 'created';
       } catch (error) {
@@ -86,7 +86,8 @@ export async function putBlobIfAbsent(
       // Only a newly created blob shows whether an upload locks its policy. An existing blob may have been locked by an
       // earlier attempt whose response was lost.
       if (outcome === 'created') azure.locksAtPut = isLocked;
-      if (!isLocked) await getBlobClient(azure, name).setImmutabilityPolicy(policy, { abortSignal });
+      if (!isLocked)
+        await getBlobClient(azure, name).setImmutabilityPolicy(immutabilityOptions, { abortSignal });
     });
   }
   azure.toLock.delete(name);

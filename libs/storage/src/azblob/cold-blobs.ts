@@ -15,9 +15,9 @@ export function createArchiveTierAccess(azure: AzblobConnection): ColdObjects {
   return {
     chunkClass: azure.address.chunkClass,
     staysThawed: true,
-    isReadable: (storageClass) => storageClass !== 'Archive',
+    isAlwaysReadableClass: (storageClass) => storageClass !== 'Archive',
 
-    async warmth(name, { signal, version } = {}) {
+    async getRetrievalState(name, { signal, version } = {}) {
       assertObjectName(name);
       return azure.request(`stat ${name}`, signal, 0, async (abortSignal) => {
         const properties = await readBlobProperties(azure, name, version, abortSignal);

@@ -2,7 +2,7 @@ import {
   AzuriteServer,
   resolveTestProgram,
   describeWith,
-  freePorts,
+  reserveFreePorts,
   makeCertificates,
   requireAzurite,
   run,
@@ -108,7 +108,7 @@ await describeWith(requireAzurite(), 'on a server that checks signatures,', (pro
     expect(await storage.put('a', Buffer.from('other'))).toBe('exists');
     expect((await storage.get('a')).toString()).toBe('bytes');
     expect(await storage.folders('')).toEqual([]);
-    expect((await storage.lock!.verify()).enforced).not.toBe(true);
+    expect((await storage.lock!.verifyEnforcement()).enforced).not.toBe(true);
     await expect(storage.delete('a')).rejects.toMatchObject({ code: 'storage.denied' });
     await storage.close();
   });
@@ -185,11 +185,11 @@ await describeWith(requireAzurite(), 'on a server that accepts bearer tokens,', 
     await writeFile(file, 'token of the pod');
     // The token is accepted. The request fails only because the container does not exist.
     expect(await putAs(pod)).toMatchObject({ code: 'storage.missing' });
-    expect(Object.fromEntries(tokens.asked[0]!)).toMatchObject({
+    expect(Object.fromEntries(tokens.tokenRequests[0]!)).toMatchObject({
       client_id: 'client-of-the-pod',
       scope: expect.stringContaining('https://storage.azure.com/.default') as string,
     });
-    expect(tokens.asked).toHaveLength(1);
+    expect(tokens.tokenRequests).toHaveLength(1);
     await writeFile(file, 'token of another pod');
     expect(await putAs(pod)).toMatchObject({
       code: 'storage.bad-credentials',
@@ -201,7 +201,7 @@ await describeWith(requireAzurite(), 'on a server that accepts bearer tokens,', 
   it('an unreachable token endpoint causes a retryable error', async () => {
     const file = path.join(folder, 'federated-token-away');
     await writeFile(file, 'token of the pod');
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const pod = {
       AZURE_FEDERATED_TOKEN_FILE: file,
       AZURE_CLIENT_ID: 'client',

@@ -77,17 +77,17 @@ function createSecretAuthenticator(
   readAgain: (() => Promise<Secrets>) | undefined,
 ): SendSigned {
   let secrets = Promise.resolve(initialSecrets);
-  let readAt = performance.now();
+  let lastReadAtMs = performance.now();
   function rereadSecrets(readSecrets: () => Promise<Secrets>): Promise<Secrets> {
-    readAt = performance.now();
+    lastReadAtMs = performance.now();
     secrets = readSecrets();
     // If the read fails, the next request reads the file again.
-    secrets.catch(() => (readAt = -Infinity));
+    secrets.catch(() => (lastReadAtMs = -Infinity));
     return secrets;
   }
   return async (request, transport) => {
     if (readAgain === undefined) return sendWithSecrets(initialSecrets, request, transport);
-    const currentSecrets = await (performance.now() - readAt > REREAD_FILE_MS
+    const currentSecrets = await (performance.now() - lastReadAtMs > REREAD_FILE_MS
       ? rereadSecrets(readAgain)
       : secrets);
     const response = await sendWithSecrets(currentSecrets, request, transport);
@@ -124,12 +124,12 @@ const REFRESH_MARGIN_MS = 5 * 60_000;
 
 /** Authenticates with a bearer token that all requests share until shortly before it expires. */
 function createTokenAuthenticator(endpoint: string, environment: Environment): SendSigned {
-  let identity: Promise<TokenCredential> | undefined;
+  let credentialPromise: Promise<TokenCredential> | undefined;
   let token: Promise<AccessToken | null> | undefined;
   let refreshAtMs = -Infinity;
   async function fetchToken(): Promise<AccessToken | null> {
-    identity ??= createTokenCredential(environment);
-    const newToken = await (await identity).getToken(SCOPE);
+    credentialPromise ??= createTokenCredential(environment);
+    const newToken = await (await credentialPromise).getToken(SCOPE);
     refreshAtMs = (newToken?.expiresOnTimestamp ?? 0) - REFRESH_MARGIN_MS;
     return newToken;
   }
@@ -195,8 +195,8 @@ async function createTokenCredential(environment: Environment): Promise<TokenCre
     AZURE_AUTHORITY_HOST: authorityHost,
   } = environment;
   // Trust an explicit authority without instance discovery, because the public cloud may be unreachable.
-  const authority = authorityHost ? { authorityHost, disableInstanceDiscovery: true } : {};
-  const options = { ...authority, httpClient: identityTransport };
+  const authorityOptions = authorityHost ? { authorityHost, disableInstanceDiscovery: true } : {};
+  const options = { ...authorityOptions, httpClient: identityTransport };
   if (!tokenFilePath || !clientId || !tenantId) return new DefaultAzureCredential(options);
   return new WorkloadIdentityCredential({ ...options, tokenFilePath, clientId, tenantId });
 }
@@ -226,7 +226,7 @@ function readEnvironmentSecrets(environment: Environment, account: string | unde
   };
 }
 
-async function readSecretFile({ holds, file }: SecretFile): Promise<Secrets> {
+async function readSecretFile({ holds: secretKind, file }: SecretFile): Promise<Secrets> {
   let text: string;
   try {
     text = (await readFile(file, 'utf8')).trim();
@@ -234,7 +234,7 @@ async function readSecretFile({ holds, file }: SecretFile): Promise<Secrets> {
     throw badSecretError(`Could not read the storage account secret from ${file}.`, cause);
   }
   if (text === '') throw badSecretError(`The storage account secret file ${file} is empty.`);
-  switch (holds) {
+  switch (secretKind) {
     case 'account-key':
       return { accountKey: text };
     case 'sas-token':

@@ -46,10 +46,10 @@ describe('a broken or hostile blob server', () => {
   };
 
   it('that stops answering causes a retryable timeout', async () => {
-    server.answer(() => undefined);
+    server.setRequestHandler(() => undefined);
     const unreachable = { code: 'storage.unreachable', retryable: true };
     await expect(storage.stat('a')).rejects.toMatchObject(unreachable);
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       response.writeHead(200, { 'content-length': '1000', etag: '"1"' });
       response.write('the first bytes');
     });
@@ -58,11 +58,11 @@ describe('a broken or hostile blob server', () => {
 
   it('that sends corrupt data causes a retryable error', async () => {
     const bad = { code: 'storage.bad-answer', retryable: true };
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       blob(response, 'bytes', { 'content-md5': Buffer.alloc(16).toString('base64') });
     });
     await expect(storage.get('a')).rejects.toMatchObject(bad);
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       response.writeHead(200, { 'transfer-encoding': 'chunked', etag: '"1"' });
       response.end('bytes');
     });
@@ -70,7 +70,7 @@ describe('a broken or hostile blob server', () => {
   });
 
   it('that announces a huge blob is not read', async () => {
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       response.writeHead(200, { 'content-length': String(2 ** 40), etag: '"1"' });
       response.write('x');
     });
@@ -91,13 +91,13 @@ describe('a broken or hostile blob server', () => {
       (response) => list(response, [], 'again'),
     ];
     for (const answer of answers) {
-      server.answer((_request, response) => answer(response));
+      server.setRequestHandler((_request, response) => answer(response));
       await expect(names()).rejects.toMatchObject({ code: 'storage.bad-answer' });
     }
   });
 
   it('that redirects is not followed, so no signed request goes elsewhere', async () => {
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       response.writeHead(307, { location: `${server.endpoint}/elsewhere` }).end();
     });
     await expect(storage.get('a')).rejects.toMatchObject({ code: 'storage.bad-answer' });
@@ -105,7 +105,7 @@ describe('a broken or hostile blob server', () => {
   });
 
   it('with a hierarchical namespace is rejected with an explanation', async () => {
-    server.answer((_request, response) =>
+    server.setRequestHandler((_request, response) =>
       list(response, ['clusters'], '', '<ResourceType>directory</ResourceType>'),
     );
     await expect(names()).rejects.toMatchObject({
@@ -116,7 +116,7 @@ describe('a broken or hostile blob server', () => {
 
   it('that interrupts a listing is asked again for the failed page only', async () => {
     let isBroken = false;
-    server.answer((request, response) => {
+    server.setRequestHandler((request, response) => {
       const marker = new URL(request.url!, 'http://host').searchParams.get('marker');
       if (marker === null) list(response, ['a', 'b'], 'second');
       else if (marker === 'third') list(response, ['e']);
@@ -143,12 +143,12 @@ describe('a broken or hostile blob server', () => {
     [503, 'ServerBusy', 'storage.throttled'],
     [500, 'OperationTimedOut', 'storage.unreachable'],
   ])('that answers %i %s causes the matching storage error', async (status, code, ours) => {
-    server.answer((_request, response) => sendS3Error(response, status, code));
+    server.setRequestHandler((_request, response) => sendS3Error(response, status, code));
     await expect(storage.get('a')).rejects.toMatchObject({ code: ours });
   });
 
   it('that forbids overwriting an existing blob makes put return "exists"', async () => {
-    server.answer((request, response) => {
+    server.setRequestHandler((request, response) => {
       if (request.method === 'PUT') sendS3Error(response, 403, 'UnauthorizedBlobOverwrite');
       else blob(response, 'bytes');
     });
@@ -156,7 +156,7 @@ describe('a broken or hostile blob server', () => {
   });
 
   it('that rejects authentication and has a very different time causes a clock-skew error', async () => {
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       const date = new Date(Date.now() + 3_600_000).toUTCString();
       sendS3Error(response, 403, 'AuthenticationFailed', { headers: { date } });
     });

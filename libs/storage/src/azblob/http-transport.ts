@@ -31,7 +31,7 @@ export function createTransport(limits: HttpLimits): Transport {
         signal: request.abortSignal as AbortSignal,
       });
       rejectPlainHttpOnTlsPort(new URL(url), answer);
-      clock.observe(answer.headers.date);
+      clock.updateFromDateHeader(answer.headers.date);
       const status = answer.statusCode ?? 0;
       const response = {
         request,

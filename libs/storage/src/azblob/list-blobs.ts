@@ -17,8 +17,8 @@ const MAX_VERSIONS = 100_000;
 const MAX_INTERRUPTED = 100;
 
 interface Listing {
-  objects(prefix: string, options: ListOptions): AsyncGenerator<ObjectInfo>;
-  folders(prefix: string, signal: AbortSignal | undefined): Promise<string[]>;
+  listObjects(prefix: string, options: ListOptions): AsyncGenerator<ObjectInfo>;
+  listFolders(prefix: string, signal: AbortSignal | undefined): Promise<string[]>;
 }
 
 export function createBlobListing(azure: AzblobConnection): Listing {
@@ -29,7 +29,7 @@ export function createBlobListing(azure: AzblobConnection): Listing {
   const resumeMarkers = new Map<string, string>();
 
   return {
-    async *objects(prefix, { signal, after }) {
+    async *listObjects(prefix, { signal, after }) {
       let lastName = after;
       let previousName: string | undefined;
       let marker = after === undefined ? undefined : resumeMarkers.get(`${prefix} ${after}`);
@@ -57,7 +57,7 @@ export function createBlobListing(azure: AzblobConnection): Listing {
       } while (marker !== undefined);
     },
 
-    async folders(prefix, signal) {
+    async listFolders(prefix, signal) {
       const folders: string[] = [];
       const fullPrefix = azure.address.prefix + prefix;
       let marker: string | undefined;

@@ -28,7 +28,7 @@ afterEach(async () => {
 
 describe('an immutability policy', () => {
   it('is verified as enforced, and the test leaves no blob behind', async () => {
-    expect(await storage.lock!.verify()).toEqual({
+    expect(await storage.lock!.verifyEnforcement()).toEqual({
       enabled: true,
       versioned: true,
       byDefault: undefined,
@@ -40,7 +40,7 @@ describe('an immutability policy', () => {
 
   it('that the server does not enforce is detected', async () => {
     server.enforces = false;
-    expect(await storage.lock!.verify()).toMatchObject({
+    expect(await storage.lock!.verifyEnforcement()).toMatchObject({
       enforced: false,
       reason: 'an object was removed although it was locked',
     });
@@ -48,21 +48,21 @@ describe('an immutability policy', () => {
 
   it('is reported as missing or as container-level', async () => {
     server.immutability = 'none';
-    expect(await storage.lock!.verify()).toMatchObject({ enabled: false, enforced: false });
+    expect(await storage.lock!.verifyEnforcement()).toMatchObject({ enabled: false, enforced: false });
     await storage.put('a', Buffer.from('bytes'));
     await expect(storage.lock!.extend('a', inDays(1))).rejects.toMatchObject({
       message: expect.stringContaining('it has no version-level immutability') as string,
     });
     server.immutability = 'container-level';
-    expect(await storage.lock!.verify()).toMatchObject({ enabled: true, enforced: undefined });
+    expect(await storage.lock!.verifyEnforcement()).toMatchObject({ enabled: true, enforced: undefined });
     expect(server.versions('a')).toHaveLength(1);
   });
 
   it('is tested even if the token may not read the container properties', async () => {
     server.isOpen = false;
-    expect(await storage.lock!.verify()).toMatchObject({ enabled: true, enforced: true });
+    expect(await storage.lock!.verifyEnforcement()).toMatchObject({ enabled: true, enforced: true });
     server.immutability = 'none';
-    expect(await storage.lock!.verify()).toMatchObject({
+    expect(await storage.lock!.verifyEnforcement()).toMatchObject({
       enabled: false,
       enforced: false,
       reason: 'the container has no version-level immutability',
@@ -160,7 +160,7 @@ describe('older versions', () => {
       [true, 14],
       [false, 9],
     ]);
-    server.hide('a');
+    server.deleteKeepingVersions('a');
     expect(await storage.stat('a')).toBeUndefined();
     const hidden = await storage.versions!.list('a');
     const texts = await Promise.all(
@@ -178,7 +178,7 @@ describe('older versions', () => {
     await storage.delete('a');
     expect(server.versions('a')).toEqual([]);
     await storage.put('b', Buffer.from('bytes'));
-    server.hide('b');
+    server.deleteKeepingVersions('b');
     await storage.delete('b');
     expect(server.versions('b')).toEqual([]);
   });
@@ -191,13 +191,13 @@ describe('a chunk in the archive tier', () => {
   it('is reported as being retrieved and then stays in the hot tier', async () => {
     const cold = await open('&chunk-class=archive');
     await cold.put(CHUNK, Buffer.from('rows'));
-    expect(await cold.cold!.warmth(CHUNK)).toEqual({ state: 'frozen', storageClass: 'Archive' });
+    expect(await cold.cold!.getRetrievalState(CHUNK)).toEqual({ state: 'frozen', storageClass: 'Archive' });
     expect(await cold.cold!.thaw(CHUNK, WISH)).toBe('asked');
-    expect(await cold.cold!.warmth(CHUNK)).toEqual({ state: 'thawing', storageClass: 'Archive' });
+    expect(await cold.cold!.getRetrievalState(CHUNK)).toEqual({ state: 'thawing', storageClass: 'Archive' });
     expect(await cold.cold!.thaw(CHUNK, WISH)).toBe('under-way');
     await expect(cold.get(CHUNK)).rejects.toMatchObject({ code: 'storage.frozen', retryable: false });
-    server.thaw();
-    expect(await cold.cold!.warmth(CHUNK)).toEqual({ state: 'hot', storageClass: undefined });
+    server.completeRehydrations();
+    expect(await cold.cold!.getRetrievalState(CHUNK)).toEqual({ state: 'hot', storageClass: undefined });
     expect((await cold.get(CHUNK)).toString()).toBe('rows');
   });
 

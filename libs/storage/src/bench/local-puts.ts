@@ -34,17 +34,17 @@ async function timeFlush(flushes: Flushes, flush: () => Promise<void>): Promise<
 
 /** The real disk, with its flushes either timed or skipped. */
 function createBenchmarkDisk(flushes: Flushes, isFlushing: boolean): Disk {
-  const syncWith = (flush: () => Promise<void>): Promise<void> =>
+  const timeOrSkipFlush = (flush: () => Promise<void>): Promise<void> =>
     isFlushing ? timeFlush(flushes, flush) : Promise.resolve();
   return {
     ...systemDisk,
-    syncFolder: (folder) => syncWith(() => systemDisk.syncFolder(folder)),
+    syncFolder: (folder) => timeOrSkipFlush(() => systemDisk.syncFolder(folder)),
     async create(file) {
       const handle = await systemDisk.create(file);
       const wrapped = {
         writev: (parts: Uint8Array[]) => handle.writev(parts),
         chmod: (mode: number) => handle.chmod(mode),
-        sync: () => syncWith(() => handle.sync()),
+        sync: () => timeOrSkipFlush(() => handle.sync()),
         stat: () => handle.stat(),
         close: () => handle.close(),
       };
@@ -58,11 +58,11 @@ async function timeConcurrentWork(
   work: (name: string) => Promise<unknown>,
 ): Promise<number> {
   const startedAt = performance.now();
-  let next = 0;
+  let nextIndex = 0;
   const runWorkerLoop = async (): Promise<void> => {
-    while (next < names.length) {
-      const name = names[next]!;
-      next += 1;
+    while (nextIndex < names.length) {
+      const name = names[nextIndex]!;
+      nextIndex += 1;
       await work(name);
     }
   };

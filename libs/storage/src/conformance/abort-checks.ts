@@ -31,10 +31,10 @@ export const abortChecks: readonly Check[] = [
       for (let round = 0; round < 4; round += 1) {
         const controller = new AbortController();
         const name = `round-${round}`;
-        const putting = storage.put(name, parts, { signal: controller.signal });
+        const pendingPut = storage.put(name, parts, { signal: controller.signal });
         const timer = setTimeout(() => controller.abort(), round * 4);
         try {
-          await putting;
+          await pendingPut;
           assertSameBytes(await storage.get(name), wholeObject, name);
         } catch (error) {
           assert.equal(error, controller.signal.reason);
@@ -52,17 +52,17 @@ export const abortChecks: readonly Check[] = [
   {
     title: 'finishes running operations on close, rejects later ones, and can be closed twice',
     async run({ storage, open }) {
-      const putting = Promise.all(
+      const pendingPuts = Promise.all(
         Array.from({ length: 50 }, (_, at) => storage.put(`p/${at}`, Buffer.from('x'))),
       );
-      const other = await open();
+      const otherClient = await open();
       try {
         await storage.close();
-        assert.equal((await listNames(other, 'p/')).length, 50);
+        assert.equal((await listNames(otherClient, 'p/')).length, 50);
       } finally {
-        await putting;
+        await pendingPuts;
       }
-      assert.deepEqual([...new Set(await putting)], ['created']);
+      assert.deepEqual([...new Set(await pendingPuts)], ['created']);
       await assertRejectsWithCode('storage.closed', storage.put('late', Buffer.from('x')));
       await assertRejectsWithCode('storage.closed', storage.get('p/1'));
       await assertRejectsWithCode('storage.closed', storage.stat('p/1'));

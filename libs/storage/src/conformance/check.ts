@@ -10,7 +10,7 @@ export interface StoragePlace {
   /** The URL and environment variables with which another process can open this location. */
   readonly address: { readonly url: string; readonly env?: Readonly<Record<string, string>> };
   /** Returns the permission bits of an object. Required for backends that claim `readOnlyObjects`. */
-  readonly modeOf?: (name: string) => Promise<number>;
+  readonly readPermissionBits?: (name: string) => Promise<number>;
   /** How many writers are killed in mid-put. Default: 3. */
   readonly kills?: number;
   /** The number of objects in the large listing. Default: 1,050. It only needs to exceed one page. */
@@ -51,16 +51,16 @@ export async function runCheck(
   capabilities: StorageCapabilities,
 ): Promise<void> {
   const place = await factory();
-  const opened: Storage[] = [];
+  const openedClients: Storage[] = [];
   const open = async (): Promise<Storage> => {
     const storage = await place.open();
-    opened.push(storage);
+    openedClients.push(storage);
     return storage;
   };
   try {
     await check.run({ place, storage: await open(), capabilities, open });
   } finally {
-    for (const storage of opened) await storage.close();
+    for (const storage of openedClients) await storage.close();
     await place.remove();
   }
 }

@@ -104,13 +104,13 @@ export const listChecks: readonly Check[] = [
       // objects.
       await Promise.all(
         Array.from({ length: 20 }, async () => {
-          let seen = 0;
+          let listedCount = 0;
           for await (const info of storage.list('l/')) {
             assert.equal((await storage.get(info.name)).toString(), info.name);
-            seen += 1;
-            if (seen === 3) break;
+            listedCount += 1;
+            if (listedCount === 3) break;
           }
-          assert.equal(seen, 3);
+          assert.equal(listedCount, 3);
         }),
       );
       assert.equal((await listNames(storage, 'l/')).length, length);
@@ -123,19 +123,19 @@ export const listChecks: readonly Check[] = [
       const keptNames = Array.from({ length }, (_, at) => `s/${at}-stays`);
       const namesToDelete = Array.from({ length }, (_, at) => `s/${at}-goes`);
       await putAll(storage, [...keptNames, ...namesToDelete]);
-      const other = await open();
-      const changes = Promise.all(
+      const otherClient = await open();
+      const pendingChanges = Promise.all(
         namesToDelete.map(async (name, at) => {
-          await other.delete(name);
-          await other.put(`s/${at}-comes`, Buffer.from('x'));
+          await otherClient.delete(name);
+          await otherClient.put(`s/${at}-comes`, Buffer.from('x'));
         }),
       );
-      const seen = await listNames(storage, 's/').finally(() => changes);
+      const listedNames = await listNames(storage, 's/').finally(() => pendingChanges);
       assert.deepEqual(
-        seen.filter((name) => name.endsWith('stays')),
+        listedNames.filter((name) => name.endsWith('stays')),
         [...keptNames].sort(),
       );
-      assert.deepEqual(seen, [...new Set(seen)].sort());
+      assert.deepEqual(listedNames, [...new Set(listedNames)].sort());
     },
   },
   {

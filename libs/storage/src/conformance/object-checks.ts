@@ -152,9 +152,9 @@ export const putChecks: readonly Check[] = [
   {
     title: 'never overwrites an existing object, for any client',
     async run({ storage, open }) {
-      const other = await open();
+      const otherClient = await open();
       assert.equal(await storage.put('taken', Buffer.from('first')), 'created');
-      for (const client of [storage, other]) {
+      for (const client of [storage, otherClient]) {
         for (const text of ['second, and longer', '1', 'third', '', 'FIRST']) {
           assert.equal(await client.put('taken', Buffer.from(text)), 'exists');
           assert.equal((await storage.get('taken')).toString(), 'first');
@@ -167,8 +167,11 @@ export const putChecks: readonly Check[] = [
     needs: ['readOnlyObjects'],
     async run({ place, storage }) {
       await storage.put('sealed', Buffer.from('x'));
-      assert.ok(place.modeOf, 'the location must provide modeOf, because the backend claims readOnlyObjects');
-      assert.equal((await place.modeOf('sealed')) & 0o777, 0o444);
+      assert.ok(
+        place.readPermissionBits,
+        'the location must provide readPermissionBits, because the backend claims readOnlyObjects',
+      );
+      assert.equal((await place.readPermissionBits('sealed')) & 0o777, 0o444);
     },
   },
 ];
@@ -257,16 +260,16 @@ export const readChecks: readonly Check[] = [
   {
     title: 'reports the size of an object, and a modification time that matches its clock',
     async run({ storage }) {
-      const before = (await storage.now()).getTime();
+      const beforePutMs = (await storage.now()).getTime();
       await storage.put('a/object', randomBytes(12_345));
-      const after = (await storage.now()).getTime();
+      const afterPutMs = (await storage.now()).getTime();
       const info = await storage.stat('a/object');
       assert.ok(info);
       assert.equal(info.name, 'a/object');
       assert.equal(info.size, 12_345);
       const modified = info.modified.getTime();
-      assert.ok(modified >= before - clockToleranceMs && modified <= after + clockToleranceMs);
-      assert.ok(after >= before);
+      assert.ok(modified >= beforePutMs - clockToleranceMs && modified <= afterPutMs + clockToleranceMs);
+      assert.ok(afterPutMs >= beforePutMs);
     },
   },
 ];
@@ -275,13 +278,13 @@ export const deleteChecks: readonly Check[] = [
   {
     title: 'removes an object for every client and leaves its neighbours',
     async run({ storage, open }) {
-      const other = await open();
+      const otherClient = await open();
       for (const name of ['d/a', 'd/ab', 'd/a-b', 'e']) await storage.put(name, Buffer.from(name));
-      await other.stat('d/a');
+      await otherClient.stat('d/a');
       await storage.delete('d/a');
-      await assertRejectsWithCode('storage.not-found', other.get('d/a'));
+      await assertRejectsWithCode('storage.not-found', otherClient.get('d/a'));
       assert.equal(await storage.stat('d/a'), undefined);
-      assert.deepEqual(await listNames(other, ''), ['d/a-b', 'd/ab', 'e']);
+      assert.deepEqual(await listNames(otherClient, ''), ['d/a-b', 'd/ab', 'e']);
     },
   },
   {

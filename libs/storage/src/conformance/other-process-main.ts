@@ -23,17 +23,17 @@ async function runPutsOnStartSignal(storage: Storage, id: string, count: number)
   process.stdout.write('ready\n');
   await once(process.stdin, 'data');
   process.stdin.pause();
-  const created: string[] = [];
-  let next = 0;
+  const createdNames: string[] = [];
+  let nextIndex = 0;
   const runPutLoop = async (): Promise<void> => {
-    while (next < count) {
-      const name = `race/${next}`;
-      next += 1;
-      if ((await storage.put(name, bytesForRacingWriter(id, name))) === 'created') created.push(name);
+    while (nextIndex < count) {
+      const name = `race/${nextIndex}`;
+      nextIndex += 1;
+      if ((await storage.put(name, bytesForRacingWriter(id, name))) === 'created') createdNames.push(name);
     }
   };
   await Promise.all(Array.from({ length: concurrentPuts }, runPutLoop));
-  process.stdout.write(`${JSON.stringify(created)}\n`);
+  process.stdout.write(`${JSON.stringify(createdNames)}\n`);
   await storage.close();
 }
 

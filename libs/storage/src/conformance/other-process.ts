@@ -15,7 +15,7 @@ export interface RaceResult {
  * A process that waits for a start signal and then puts `race/0`, `race/1` and so on, competing with another.
  */
 interface Racer {
-  readonly race: () => Promise<RaceResult>;
+  readonly runCompetingPuts: () => Promise<RaceResult>;
 }
 
 export async function startCompetingWriterProcess(
@@ -26,7 +26,7 @@ export async function startCompetingWriterProcess(
   const racer = startProcess(address, ['race', id, String(count)]);
   await racer.nextLine();
   return {
-    async race() {
+    async runCompetingPuts() {
       racer.child.stdin?.write('go\n');
       const created = JSON.parse(await racer.nextLine()) as string[];
       await racer.ended;
@@ -38,19 +38,19 @@ export async function startCompetingWriterProcess(
 /** A process that puts objects whose names are their digests, several at a time, until it is killed. */
 interface Writer {
   /** Returns the next name whose put has resolved. */
-  readonly nextAcknowledged: () => Promise<string>;
+  readonly readNextAcknowledgedName: () => Promise<string>;
   /** Kills the process while it writes. Returns the acknowledged names that were not read yet. */
-  readonly kill: () => Promise<string[]>;
+  readonly killAndReadAcknowledgedNames: () => Promise<string[]>;
 }
 
 export function startWriter(address: StoragePlace['address'], prefix: string): Writer {
   const writer = startProcess(address, ['write', prefix]);
   return {
-    nextAcknowledged: writer.nextLine,
-    async kill() {
+    readNextAcknowledgedName: writer.nextLine,
+    async killAndReadAcknowledgedNames() {
       writer.child.kill('SIGKILL');
       await writer.ended;
-      return writer.restOfLines();
+      return writer.readRemainingLines();
     },
   };
 }
@@ -59,7 +59,7 @@ interface OtherProcess {
   readonly child: ChildProcess;
   readonly nextLine: () => Promise<string>;
   /** Returns the remaining output. Call it after the process has exited. */
-  readonly restOfLines: () => Promise<string[]>;
+  readonly readRemainingLines: () => Promise<string[]>;
   readonly ended: Promise<unknown>;
 }
 
@@ -80,7 +80,7 @@ function startProcess(address: StoragePlace['address'], args: readonly string[])
       if (done === true) throw new Error(`the other process ended: ${stderrText}`);
       return value;
     },
-    async restOfLines() {
+    async readRemainingLines() {
       const rest: string[] = [];
       for (let step = await lines.next(); step.done !== true; step = await lines.next()) {
         rest.push(step.value);

@@ -44,14 +44,14 @@ export const raceChecks: readonly Check[] = [
       const racers = await Promise.all(
         ['one', 'two'].map((id) => startCompetingWriterProcess(place.address, id, count)),
       );
-      const results = await Promise.all(racers.map((racer) => racer.race()));
-      const created = results.map((result: RaceResult) => new Set(result.created));
+      const results = await Promise.all(racers.map((racer) => racer.runCompetingPuts()));
+      const createdNamesByRacer = results.map((result: RaceResult) => new Set(result.created));
       for (const name of await listNames(storage, 'race/')) {
-        const winners = ['one', 'two'].filter((_, at) => created[at]!.has(name));
+        const winners = ['one', 'two'].filter((_, at) => createdNamesByRacer[at]!.has(name));
         assert.equal(winners.length, 1, `${name} was created by ${winners.length} processes`);
         assertSameBytes(await storage.get(name), bytesForRacingWriter(winners[0]!, name), name);
       }
-      assert.equal(created[0]!.size + created[1]!.size, count);
+      assert.equal(createdNamesByRacer[0]!.size + createdNamesByRacer[1]!.size, count);
     },
   },
   {
@@ -59,19 +59,19 @@ export const raceChecks: readonly Check[] = [
     async run({ storage, open }) {
       const reader = await open();
       const bytes = randomBytes(1024 * 1024);
-      const [writer, readerState] = [{ done: false }, { done: false }];
+      const [writerState, readerState] = [{ done: false }, { done: false }];
       let verifiedCount = 0;
-      const writing = (async () => {
+      const pendingWrites = (async () => {
         // Keep writing until the reader has verified an object, because on a busy server its first listing may take
         // longer than the first twelve puts.
         for (let at = 0; !readerState.done && (at < 12 || (verifiedCount === 0 && at < 500)); at += 1)
           await storage.put(watchedObjectName(at), bytes);
-      })().finally(() => (writer.done = true));
+      })().finally(() => (writerState.done = true));
       try {
-        while (!writer.done) verifiedCount = await verifyNewObjects(reader, verifiedCount, bytes);
+        while (!writerState.done) verifiedCount = await verifyNewObjects(reader, verifiedCount, bytes);
       } finally {
         readerState.done = true;
-        await writing;
+        await pendingWrites;
       }
       assert.ok(verifiedCount > 0, 'the reader saw no object while the writer was running');
     },
@@ -123,10 +123,10 @@ export const crashChecks: readonly Check[] = [
     async run({ place, storage }) {
       for (let round = 0; round < (place.kills ?? 3); round += 1) {
         const prefix = `killed/${round}/`;
-        const acknowledged = await startAndKillWriter(place.address, prefix, round);
-        const visible = await verifyObjectDigests(storage, prefix);
-        for (const name of acknowledged) assert.ok(visible.has(name), `${name} was acknowledged`);
-        for (const name of visible) await storage.delete(name);
+        const acknowledgedNames = await startAndKillWriter(place.address, prefix, round);
+        const listedNames = await verifyObjectDigests(storage, prefix);
+        for (const name of acknowledgedNames) assert.ok(listedNames.has(name), `${name} was acknowledged`);
+        for (const name of listedNames) await storage.delete(name);
       }
     },
   },
@@ -137,11 +137,11 @@ export const crashChecks: readonly Check[] = [
       const writer = startWriter(place.address, 'watched/');
       const verifiedNames = new Set<string>();
       for (let checkCount = 0; checkCount < 5; checkCount += 1) {
-        const acknowledged = await writer.nextAcknowledged();
+        const acknowledgedName = await writer.readNextAcknowledgedName();
         await verifyObjectDigests(storage, 'watched/', verifiedNames);
-        assert.ok(verifiedNames.has(acknowledged));
+        assert.ok(verifiedNames.has(acknowledgedName));
       }
-      await writer.kill();
+      await writer.killAndReadAcknowledgedNames();
     },
   },
   {
@@ -149,11 +149,11 @@ export const crashChecks: readonly Check[] = [
     startsProcesses: true,
     async run({ place, storage, open }) {
       await startAndKillWriter(place.address, 'killed/', 1);
-      const before = await listNames(storage, 'killed/');
+      const namesBefore = await listNames(storage, 'killed/');
       assert.equal(await (await open()).put('again/whole', Buffer.from('put again')), 'created');
       // The server may still be finishing the writer's last requests, so more complete objects may appear.
-      const after = await verifyObjectDigests(storage, 'killed/');
-      for (const name of before) assert.ok(after.has(name), name);
+      const namesAfter = await verifyObjectDigests(storage, 'killed/');
+      for (const name of namesBefore) assert.ok(namesAfter.has(name), name);
       assert.deepEqual(await listNames(storage, 'again/'), ['again/whole']);
     },
   },
@@ -166,10 +166,13 @@ async function startAndKillWriter(
   round: number,
 ): Promise<readonly string[]> {
   const writer = startWriter(address, prefix);
-  const acknowledged: string[] = [];
-  for (let count = 0; count <= round % 3; count += 1) acknowledged.push(await writer.nextAcknowledged());
+  const acknowledgedNames: string[] = [];
+  for (let count = 0; count <= round % 3; count += 1)
+    acknowledgedNames.push(await writer.readNextAcknowledgedName());
   await sleep(Math.random() * 30);
-  return [...acknowledged, ...(await writer.kill())].filter((name) => name.length === prefix.length + 64);
+  return [...acknowledgedNames, ...(await writer.killAndReadAcknowledgedNames())].filter(
+    (name) => name.length === prefix.length + 64,
+  );
 }
 
 /**

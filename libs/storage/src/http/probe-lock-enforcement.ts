@@ -29,11 +29,11 @@ export interface LockProbe {
   put(text: string, until: Date): Promise<string | undefined>;
   exists(version: string): Promise<boolean>;
   /** Returns false if the server refuses the deletion. */
-  remove(version: string): Promise<boolean>;
+  tryDeleteVersion(version: string): Promise<boolean>;
   /**
    * Interprets an error from `put` as a test result. Returns undefined if the error is unrelated to locking.
    */
-  refusal(error: unknown): LockTestResult | undefined;
+  interpretPutError(error: unknown): LockTestResult | undefined;
 }
 
 export function newProbeObjectName(): string {
@@ -63,8 +63,8 @@ export async function probeLockEnforcement(
   signal: AbortSignal,
 ): Promise<LockTestResult> {
   for (const seconds of LOCK_SECONDS) {
-    const attempt = await probeLockWithDuration(seconds, clock, probe, signal);
-    if (attempt !== undefined) return attempt;
+    const testResult = await probeLockWithDuration(seconds, clock, probe, signal);
+    if (testResult !== undefined) return testResult;
   }
   return { enforced: undefined, reason: 'the server is too slow for the test', isLockable: true };
 }
@@ -83,14 +83,14 @@ async function probeLockWithDuration(
     firstVersion = await probe.put('first', lockedUntil);
     secondVersion = await probe.put('second', lockedUntil);
   } catch (error) {
-    const refusalResult = probe.refusal(error);
+    const refusalResult = probe.interpretPutError(error);
     if (refusalResult === undefined) throw error;
     return refusalResult;
   }
   if (firstVersion === undefined || secondVersion === undefined)
     return { enforced: false, reason: 'the server keeps no versions', isLockable: false };
   const survivedOverwrite = await probe.exists(firstVersion);
-  const wasDeletionRefused = !(await probe.remove(firstVersion));
+  const wasDeletionRefused = !(await probe.tryDeleteVersion(firstVersion));
   // Allow a margin of one second, because the server's clock may be up to a second ahead of its `Date` headers.
   const wasTriedBeforeExpiry = clock.now() + 1000 < lockedUntil.getTime();
   await sleep(Math.max(0, lockedUntil.getTime() - clock.now()), undefined, { signal });
@@ -119,7 +119,7 @@ async function tryRemoveAfterLockExpiry(
   version: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  for (let attempts = 1; !(await probe.remove(version)); attempts += 1) {
+  for (let attempts = 1; !(await probe.tryDeleteVersion(version)); attempts += 1) {
     if (attempts === MAX_ATTEMPTS) return false;
     await sleep(500, undefined, { signal });
   }
@@ -130,11 +130,11 @@ export function buildLockReport(
   reportedSettings: ReportedLockSettings,
   { enforced, reason, isLockable }: LockTestResult,
 ): LockReport {
-  const { byDefault } = reportedSettings;
+  const { byDefault: defaultRetention } = reportedSettings;
   const isEnabled = isLockable ?? reportedSettings.enabled ?? false;
   return {
     enabled: isEnabled,
-    byDefault,
+    byDefault: defaultRetention,
     versioned: enforced === true || (reportedSettings.versioned ?? isEnabled),
     enforced,
     reason,
@@ -157,12 +157,12 @@ export function lockedError(
   state: LockState | undefined,
   cause?: unknown,
 ): StorageError {
-  const isKnown = state !== undefined;
-  const lockDescription = isKnown
+  const isLockStateKnown = state !== undefined;
+  const lockDescription = isLockStateKnown
     ? (HOLD_DESCRIPTIONS[state.mode] ?? `in ${state.mode} mode until ${state.until!.toISOString()}`)
     : 'by a bucket-wide rule or legal hold; the server does not say until when';
   return new StorageError('storage.locked', `${key} in ${place} is locked ${lockDescription}.`, {
-    advice: `${isKnown ? 'It can be deleted after that.' : 'Check the default retention and the policies of the bucket.'} etcd-kloset never removes a lock.`,
+    advice: `${isLockStateKnown ? 'It can be deleted after that.' : 'Check the default retention and the policies of the bucket.'} etcd-kloset never removes a lock.`,
     context: { until: state?.until?.toISOString() },
     cause,
   });

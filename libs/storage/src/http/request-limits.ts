@@ -59,15 +59,15 @@ export function createBoundedRequestRunner(
   describeLocation: () => string,
   translate: (error: unknown, operation: string) => unknown,
 ): Request {
-  const slots = createAdaptiveLimiter(limits.requestsAtOnce, isThrottlingOrTimeoutError);
+  const limiter = createAdaptiveLimiter(limits.requestsAtOnce, isThrottlingOrTimeoutError);
   return (operation, signal, bytes, work) =>
-    slots.run(async () => {
+    limiter.run(async () => {
       signal?.throwIfAborted();
       const deadline = startDeadline(limits, bytes);
       const combinedSignal =
         signal === undefined ? deadline.signal : AbortSignal.any([signal, deadline.signal]);
       try {
-        return await work(combinedSignal, deadline.allow);
+        return await work(combinedSignal, deadline.extendForBytes);
       } catch (error) {
         signal?.throwIfAborted();
         if (error instanceof HttpError)
@@ -110,7 +110,7 @@ interface Deadline {
    * Extends the timeout for this many bytes. Count bytes when they arrive, not when they are announced, or a
    * server could announce a huge body and stall the request indefinitely.
    */
-  readonly allow: (bytes: number) => void;
+  readonly extendForBytes: (bytes: number) => void;
   clear(): void;
 }
 
@@ -127,7 +127,7 @@ function startDeadline({ baseMs, slowestBytesPerSecond }: HttpLimits, bytes: num
     );
   }
   extendDeadline(bytes);
-  return { signal: controller.signal, allow: extendDeadline, clear: () => clearTimeout(timer) };
+  return { signal: controller.signal, extendForBytes: extendDeadline, clear: () => clearTimeout(timer) };
 }
 
 /**
@@ -190,7 +190,7 @@ export function createAdaptiveLimiter(
 /** The server's clock, estimated from the `Date` headers of its responses. */
 export interface ServerClock {
   /** Updates the estimate from a `Date` header. */
-  observe(date: string | undefined): void;
+  updateFromDateHeader(date: string | undefined): void;
   /** Server time minus local time in milliseconds, or undefined before the first response. */
   readonly offset: number | undefined;
   /** The server's current time, by which locks expire. This is the local time until the first response. */
@@ -204,7 +204,7 @@ export interface ServerClock {
 export function createServerClock(): ServerClock {
   let offset: number | undefined;
   return {
-    observe(date) {
+    updateFromDateHeader(date) {
       const measuredOffset = Date.parse(date ?? '') - Date.now();
       if (Number.isNaN(measuredOffset)) return;
       if (offset === undefined || measuredOffset > offset || measuredOffset < offset - 2000)

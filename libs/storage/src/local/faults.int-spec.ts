@@ -6,7 +6,7 @@ import { needs } from '@etcd-kloset/testing';
 import { listNames } from '../conformance/check.ts';
 import { openStorage } from '../open-storage.ts';
 import { type Answer, runOperations } from './testing/run-operations.ts';
-import { listTemporaryFiles, temporaryRoot } from './testing/temporary-root.ts';
+import { listTemporaryFiles, useTemporaryRootPerTest } from './testing/temporary-root.ts';
 
 const kibibyte = 1024;
 
@@ -118,7 +118,7 @@ needs('mount').describe('on a file system in memory,', () => {
 });
 
 needs({ program: 'prlimit' }).describe('a process with resource limits', () => {
-  const root = temporaryRoot();
+  const root = useTemporaryRootPerTest();
 
   it('reports an object that exceeds its file size limit and leaves no temporary file', async () => {
     const operations = ['put:small:1000', 'put:large:3000000', 'stat:large', 'put:small-too:1000', 'list'];
@@ -140,7 +140,7 @@ needs({ program: 'prlimit' }).describe('a process with resource limits', () => {
 });
 
 describe('with missing permissions,', () => {
-  const root = temporaryRoot();
+  const root = useTemporaryRootPerTest();
   const isRoot = process.getuid?.() === 0;
   const unprivilegedUid = 65534;
   /** Root switches to another user. Any other user is already subject to permissions. */

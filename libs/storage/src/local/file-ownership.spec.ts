@@ -4,7 +4,7 @@ import path from 'node:path';
 import { needs } from '@etcd-kloset/testing';
 import { openStorage } from '../open-storage.ts';
 import { chownRootFilesToFolderOwner, createFolderInheritingOwner } from './file-ownership.ts';
-import { temporaryRoot } from './testing/temporary-root.ts';
+import { useTemporaryRootPerTest } from './testing/temporary-root.ts';
 
 const SERVICE = { uid: 23_456, gid: 23_457 };
 const readOwner = (file: string) => {
@@ -17,7 +17,7 @@ const listOwners = (folder: string) =>
   );
 
 needs('root').describe('files that root creates', () => {
-  const root = temporaryRoot();
+  const root = useTemporaryRootPerTest();
   beforeEach(() => chownSync(root.path, SERVICE.uid, SERVICE.gid));
 
   it('in a store belong to the owner of the store folder', async () => {

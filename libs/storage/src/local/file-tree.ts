@@ -103,7 +103,7 @@ function notAFolderError(url: string, cause?: unknown): StorageError {
  */
 interface BackgroundCleanup {
   add(work: Promise<unknown>): void;
-  done(): Promise<void>;
+  waitUntilIdle(): Promise<void>;
 }
 
 function createBackgroundCleanup(): BackgroundCleanup {
@@ -114,7 +114,7 @@ function createBackgroundCleanup(): BackgroundCleanup {
       const untrackWork = (): void => void runningWork.delete(work);
       work.then(untrackWork, untrackWork);
     },
-    async done() {
+    async waitUntilIdle() {
       while (runningWork.size > 0) await Promise.allSettled(runningWork);
     },
   };

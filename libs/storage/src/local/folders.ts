@@ -15,11 +15,11 @@ export interface Folders {
   /** Whether the folder exists. Throws `storage.not-an-object` if its path contains a symbolic link. */
   exists(folder: string): Promise<boolean>;
   /** Records that the caller has just seen this folder and that it is not a link. */
-  found(folder: string): void;
+  markAsExisting(folder: string): void;
   /** Drops the folder and its parents from the cache, because one of them was removed. */
-  forget(folder: string): void;
+  evictWithParents(folder: string): void;
   /** Returns the cached direct subfolders of a folder. */
-  knownIn(folder: string): string[];
+  listCachedSubfolders(folder: string): string[];
 }
 
 /**
@@ -93,7 +93,7 @@ export function createFolderManager(
     }
   }
 
-  function forget(folder: string): void {
+  function evictWithParents(folder: string): void {
     for (let currentFolder = folder; currentFolder !== root; currentFolder = path.dirname(currentFolder)) {
       creationByFolder.delete(currentFolder);
       seenFolders.delete(currentFolder);
@@ -104,9 +104,10 @@ export function createFolderManager(
     ensure,
     sync,
     exists,
-    found: (folder) => void seenFolders.add(folder),
-    forget,
-    knownIn: (folder) => [...seenFolders].filter((each) => each !== root && path.dirname(each) === folder),
+    markAsExisting: (folder) => void seenFolders.add(folder),
+    evictWithParents,
+    listCachedSubfolders: (folder) =>
+      [...seenFolders].filter((each) => each !== root && path.dirname(each) === folder),
   };
 }
 

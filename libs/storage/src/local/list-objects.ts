@@ -49,7 +49,7 @@ export async function* listObjects(
     return names;
   };
   // Start reading subfolders that are already known, without waiting for the parent's listing.
-  const knownFolders = tree.folders.knownIn(path.join(tree.root, prefix.slice(0, -1)));
+  const knownFolders = tree.folders.listCachedSubfolders(path.join(tree.root, prefix.slice(0, -1)));
   prefetchSubfolders(
     knownFolders.map((folder) => `${path.basename(folder)}/`),
     prefix,
@@ -95,13 +95,13 @@ async function readEntries(
     }
     const entries = await (pendingRead ?? disk.readFolderStats(folderPath));
     for (const { name, stats } of entries) {
-      if (name.endsWith('/')) tree.folders.found(path.join(folderPath, name.slice(0, -1)));
+      if (name.endsWith('/')) tree.folders.markAsExisting(path.join(folderPath, name.slice(0, -1)));
       else knownStats.set(folder + name, stats);
     }
     return entries.map(({ name }) => name);
   } catch (error) {
     if (!hasSystemCode(error, 'ENOENT')) throw error;
-    tree.folders.forget(folderPath);
+    tree.folders.evictWithParents(folderPath);
     return [];
   }
 }

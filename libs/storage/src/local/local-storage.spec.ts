@@ -17,13 +17,13 @@ import { listNames } from '../conformance/check.ts';
 import { type Storage } from '../storage.ts';
 import { type Disk, systemDisk } from './disk.ts';
 import { openLocal } from './open-local.ts';
-import { temporaryRoot } from './testing/temporary-root.ts';
+import { useTemporaryRootPerTest } from './testing/temporary-root.ts';
 import { withDiskHook } from './testing/disk-with-hooks.ts';
 
 const notAnObject = { code: 'storage.not-an-object' };
 
 describe('a local storage', () => {
-  const root = temporaryRoot();
+  const root = useTemporaryRootPerTest();
   const at = (name: string): string => path.join(root.path, name);
   let storage: Storage;
   beforeEach(async () => (storage = await openLocal(root.path, {})));

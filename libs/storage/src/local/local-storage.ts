@@ -17,7 +17,7 @@ const operationsAtOnce = 16;
 
 /** Creates a storage that keeps its objects as files in a folder tree. */
 export function createLocalStorage(tree: FileTree): Storage {
-  const limit = createLimiter(operationsAtOnce);
+  const limitConcurrency = createLimiter(operationsAtOnce);
 
   /** @param operation the operation, worded to follow "could not" */
   async function runLimited<T>(
@@ -26,7 +26,7 @@ export function createLocalStorage(tree: FileTree): Storage {
     work: () => Promise<T>,
   ): Promise<T> {
     try {
-      return await limit(async () => {
+      return await limitConcurrency(async () => {
         signal?.throwIfAborted();
         return work();
       });
@@ -41,8 +41,8 @@ export function createLocalStorage(tree: FileTree): Storage {
 
     async put(name, parts, options = {}) {
       assertObjectName(name);
-      const list = parts instanceof Uint8Array ? [parts] : parts;
-      return runLimited(`put ${name}`, options.signal, () => putObject(tree, name, list, options));
+      const partList = parts instanceof Uint8Array ? [parts] : parts;
+      return runLimited(`put ${name}`, options.signal, () => putObject(tree, name, partList, options));
     },
 
     async get(name, range, options = {}) {
@@ -83,6 +83,6 @@ export function createLocalStorage(tree: FileTree): Storage {
       return runLimited('read the clock of the file system', undefined, () => readFileSystemClock(tree));
     },
 
-    close: () => tree.cleanup.done(),
+    close: () => tree.cleanup.waitUntilIdle(),
   });
 }

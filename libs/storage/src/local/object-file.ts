@@ -70,11 +70,11 @@ export async function getObject(
   try {
     const stats = await file.stat();
     if (!stats.isFile()) throw notAnObjectError(tree, name);
-    const part = range ?? { offset: 0, length: stats.size };
-    if (!isValidRange(part) || part.offset + part.length > stats.size)
-      throw badRangeError(name, part, stats.size);
-    if (part.length > maxBytes) throw tooLargeError(name, part.length, maxBytes);
-    return await readExactly(file, name, part, signal);
+    const rangeToRead = range ?? { offset: 0, length: stats.size };
+    if (!isValidRange(rangeToRead) || rangeToRead.offset + rangeToRead.length > stats.size)
+      throw badRangeError(name, rangeToRead, stats.size);
+    if (rangeToRead.length > maxBytes) throw tooLargeError(name, rangeToRead.length, maxBytes);
+    return await readExactly(file, name, rangeToRead, signal);
   } finally {
     await file.close();
   }
@@ -141,5 +141,5 @@ export async function removeEmptyFolder(tree: FileTree, prefix: string): Promise
   // Ignore failures, because a leftover folder does no harm. The usual cause is that the folder is not empty, which
   // SFTP does not distinguish from other failures.
   await Promise.allSettled([tree.disk.removeFolder(folder)]);
-  tree.folders.forget(folder);
+  tree.folders.evictWithParents(folder);
 }

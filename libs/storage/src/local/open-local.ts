@@ -74,17 +74,17 @@ export async function openLocal(
 /** Creates a folder and its parents durably. Returns false if the folder already existed. */
 async function createFolderAndParents(disk: Disk, folder: string): Promise<boolean> {
   const parentFolder = path.dirname(folder);
-  let outcome = await makeFolder(disk, folder);
+  let outcome = await tryMakeFolder(disk, folder);
   if (outcome === 'nothing-above') {
     await createFolderAndParents(disk, parentFolder);
-    outcome = await makeFolder(disk, folder);
+    outcome = await tryMakeFolder(disk, folder);
     if (outcome === 'nothing-above') throw cannotCreateError(folder);
   }
   await syncIfPossible(disk, parentFolder);
   return outcome === 'made';
 }
 
-async function makeFolder(disk: Disk, folder: string): Promise<'made' | 'exists' | 'nothing-above'> {
+async function tryMakeFolder(disk: Disk, folder: string): Promise<'made' | 'exists' | 'nothing-above'> {
   try {
     await disk.makeFolder(folder, 0o700);
     return 'made';

@@ -2,8 +2,8 @@ import path from 'node:path';
 import { type Storage } from '../storage.ts';
 import { type Disk } from './disk.ts';
 import { openLocal } from './open-local.ts';
-import { type PowerCutDisk, powerCutDisk } from './testing/power-cut-disk.ts';
-import { temporaryRoot } from './testing/temporary-root.ts';
+import { type PowerCutDisk, createPowerCutDisk } from './testing/power-cut-disk.ts';
+import { useTemporaryRootPerTest } from './testing/temporary-root.ts';
 import { withDiskHook } from './testing/disk-with-hooks.ts';
 
 const bytes = Buffer.alloc(100_000, 'bytes');
@@ -30,13 +30,13 @@ function gateBeforeFlush(disk: Disk, folder: string): Gate {
 }
 
 describe('after a power cut,', () => {
-  const root = temporaryRoot();
+  const root = useTemporaryRootPerTest();
   let disk: PowerCutDisk;
   let storage: Storage;
   const at = (name: string): string => path.join(root.path, name);
 
   beforeEach(async () => {
-    disk = powerCutDisk(root.path);
+    disk = createPowerCutDisk(root.path);
     storage = await openLocal(root.path, {}, disk);
   });
   afterEach(() => {
@@ -52,7 +52,7 @@ describe('after a power cut,', () => {
       'clusters/b/x',
     ]) {
       expect(await storage.put(name, bytes)).toBe('created');
-      expect([name, disk.survives(at(name))]).toEqual([name, true]);
+      expect([name, disk.wouldSurvivePowerCut(at(name))]).toEqual([name, true]);
     }
   });
 
@@ -61,7 +61,7 @@ describe('after a power cut,', () => {
     await Promise.all(
       names.map(async (name) => {
         await storage.put(name, bytes);
-        expect([name, disk.survives(at(name))]).toEqual([name, true]);
+        expect([name, disk.wouldSurvivePowerCut(at(name))]).toEqual([name, true]);
       }),
     );
   });
@@ -71,10 +71,10 @@ describe('after a power cut,', () => {
     const winner = await openLocal(root.path, {}, gate.disk);
     const winning = winner.put('a/b/object', bytes);
     await gate.reached;
-    expect(disk.survives(at('a/b/object'))).toBe(false);
+    expect(disk.wouldSurvivePowerCut(at('a/b/object'))).toBe(false);
 
     expect(await storage.put('a/b/object', Buffer.from('other'))).toBe('exists');
-    expect(disk.survives(at('a/b/object'))).toBe(true);
+    expect(disk.wouldSurvivePowerCut(at('a/b/object'))).toBe(true);
     gate.open();
     expect(await winning).toBe('created');
   });
@@ -82,7 +82,7 @@ describe('after a power cut,', () => {
   it('an object exists even if another process created its folders without flushing them', async () => {
     for (const folder of ['a', 'a/b', 'a/b/c']) await disk.makeFolder(at(folder), 0o700);
     expect(await storage.put('a/b/c/object', bytes)).toBe('created');
-    expect(disk.survives(at('a/b/c/object'))).toBe(true);
+    expect(disk.wouldSurvivePowerCut(at('a/b/c/object'))).toBe(true);
   });
 
   it('an object that a copy tool never flushed exists once put has returned "exists"', async () => {
@@ -91,13 +91,13 @@ describe('after a power cut,', () => {
     await file.writev([bytes]);
     await file.close();
     expect(await storage.put('copied/object', bytes)).toBe('exists');
-    expect(disk.survives(at('copied/object'))).toBe(true);
+    expect(disk.wouldSurvivePowerCut(at('copied/object'))).toBe(true);
   });
 
   it('an object stays deleted if its deletion was acknowledged', async () => {
     await storage.put('a/object', bytes);
     await storage.delete('a/object');
-    expect(disk.wouldComeBack(at('a/object'))).toBe(false);
+    expect(disk.wouldReappearAfterPowerCut(at('a/object'))).toBe(false);
   });
 
   it('an object stays deleted if delete found it missing before the first deleter flushed the folder', async () => {
@@ -106,17 +106,17 @@ describe('after a power cut,', () => {
     const other = await openLocal(root.path, {}, gate.disk);
     const deleting = other.delete('a/object');
     await gate.reached;
-    expect(disk.wouldComeBack(at('a/object'))).toBe(true);
+    expect(disk.wouldReappearAfterPowerCut(at('a/object'))).toBe(true);
     await storage.delete('a/object');
-    expect(disk.wouldComeBack(at('a/object'))).toBe(false);
+    expect(disk.wouldReappearAfterPowerCut(at('a/object'))).toBe(false);
     gate.open();
     await deleting;
   });
 
   it('a new root folder and its new parents exist', async () => {
-    const above = powerCutDisk(root.path);
+    const above = createPowerCutDisk(root.path);
     const fresh = await openLocal(at('one/two/store'), { create: true }, above);
     await fresh.put('object', bytes);
-    expect(above.survives(at('one/two/store/object'))).toBe(true);
+    expect(above.wouldSurvivePowerCut(at('one/two/store/object'))).toBe(true);
   });
 });

@@ -6,7 +6,7 @@ import { isStorageError } from '../storage-error.ts';
 import { openLocal } from './open-local.ts';
 import { temporaryFolderName } from './file-tree.ts';
 import { systemError } from './testing/system-error.ts';
-import { listTemporaryFiles, temporaryRoot } from './testing/temporary-root.ts';
+import { listTemporaryFiles, useTemporaryRootPerTest } from './testing/temporary-root.ts';
 import { type DiskCall, withDiskHook } from './testing/disk-with-hooks.ts';
 import { type DiskFile } from './disk.ts';
 import { writeParts } from './put-object.ts';
@@ -64,7 +64,7 @@ async function recordPutCalls(root: string): Promise<DiskCall[]> {
 }
 
 describe('a put', () => {
-  const root = temporaryRoot();
+  const root = useTemporaryRootPerTest();
 
   it('makes all the system calls that the following tests make fail', async () => {
     const calls = await recordPutCalls(root.path);

@@ -31,7 +31,7 @@ export async function putObject(
   parts: readonly Uint8Array[],
   { signal }: RequestOptions,
 ): Promise<'created' | 'exists'> {
-  const { outcome, isThere: rootCheck } = await putWithRetry(tree, name, parts, signal);
+  const { outcome, rootCheck } = await putWithRetry(tree, name, parts, signal);
   // Never acknowledge an object that was written to the mount point of an unmounted disk.
   await (rootCheck ?? tree.assertRootUnchanged());
   return outcome;
@@ -40,7 +40,7 @@ export async function putObject(
 interface PutResult {
   readonly outcome: 'created' | 'exists';
   /** The check of the root folder, if it was already started. */
-  readonly isThere?: Promise<void> | undefined;
+  readonly rootCheck?: Promise<void> | undefined;
 }
 
 async function putWithRetry(
@@ -81,7 +81,7 @@ async function putWithRetry(
     const outcome = await withTemporaryFile(tree, writeAndPublish, pendingCreation);
     if (outcome === 'created') {
       await tree.folders.sync(path.dirname(target));
-      return { outcome: 'created', isThere: rootCheck };
+      return { outcome: 'created', rootCheck };
     }
     if (outcome === 'folder-gone') await tree.assertRootUnchanged();
   }
@@ -143,7 +143,7 @@ async function linkIntoPlace(tree: FileTree, temporary: string, target: string):
       return (await isSameFile(tree, temporary, target)) ? 'created' : 'taken';
     }
     if (hasSystemCode(error, 'ENOENT')) {
-      tree.folders.forget(folder);
+      tree.folders.evictWithParents(folder);
       return 'folder-gone';
     }
     if (hasSystemCode(error, 'EPERM', 'ENOTSUP', 'ENOSYS')) throw noHardLinksError(tree.url, error);

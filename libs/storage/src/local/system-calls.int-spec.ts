@@ -6,7 +6,7 @@ import { needs } from '@etcd-kloset/testing';
 import { listNames } from '../conformance/check.ts';
 import { openStorage } from '../open-storage.ts';
 import { type Run, runOperations } from './testing/run-operations.ts';
-import { listTemporaryFiles, temporaryRoot } from './testing/temporary-root.ts';
+import { listTemporaryFiles, useTemporaryRootPerTest } from './testing/temporary-root.ts';
 
 const traced =
   'open,openat,write,writev,pwrite64,pwritev,ftruncate,fchmod,fsync,fdatasync,link,linkat,unlink,unlinkat,' +
@@ -20,7 +20,7 @@ const canTrace = spawnSync(STRACE[0], [...STRACE.slice(1), '-e', 'trace=fsync', 
 needs({ description: 'strace and the permission to trace', isMet: canTrace }).describe(
   'the system calls',
   () => {
-    const root = temporaryRoot();
+    const root = useTemporaryRootPerTest();
 
     beforeEach(async () => {
       await (await openStorage(root.path)).put('before', Buffer.from('x'));

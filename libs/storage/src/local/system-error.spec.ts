@@ -1,5 +1,5 @@
 import { StorageError } from '../storage-error.ts';
-import { translateSystemError, hasSystemCode, systemCode } from './system-error.ts';
+import { translateSystemError, hasSystemCode, getSystemErrorCode } from './system-error.ts';
 import { systemError } from './testing/system-error.ts';
 
 describe('translateSystemError', () => {
@@ -45,7 +45,7 @@ describe('translateSystemError', () => {
   });
 });
 
-describe('systemCode', () => {
+describe('getSystemErrorCode', () => {
   it('names errors that Node reports only by number', () => {
     const quota = Object.assign(new Error(), {
       code: 'Unknown system error -122',
@@ -57,8 +57,8 @@ describe('systemCode', () => {
       errno: -999,
       syscall: 'write',
     });
-    expect(systemCode(quota)).toBe('EDQUOT');
-    expect(systemCode(other)).toBe('Unknown system error -999');
+    expect(getSystemErrorCode(quota)).toBe('EDQUOT');
+    expect(getSystemErrorCode(other)).toBe('Unknown system error -999');
     expect(hasSystemCode(quota, 'EIO', 'EDQUOT')).toBe(true);
     expect(hasSystemCode(quota, 'EIO')).toBe(false);
     expect(hasSystemCode(undefined, 'EIO')).toBe(false);

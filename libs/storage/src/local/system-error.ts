@@ -9,7 +9,7 @@ const codesByErrno: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** The name of the system error, such as `ENOENT`; undefined when it is an error of another kind. */
-export function systemCode(error: unknown): string | undefined {
+export function getSystemErrorCode(error: unknown): string | undefined {
   if (typeof error !== 'object' || error === null || !('code' in error) || !('syscall' in error)) {
     return undefined;
   }
@@ -21,7 +21,7 @@ export function systemCode(error: unknown): string | undefined {
 }
 
 export function hasSystemCode(error: unknown, ...codes: readonly string[]): boolean {
-  const code = systemCode(error);
+  const code = getSystemErrorCode(error);
   return code !== undefined && codes.includes(code);
 }
 
@@ -138,7 +138,7 @@ const descriptionsByErrorCode: Readonly<Record<string, ErrorDescription>> = {
  * @param operation the operation, worded to follow "could not", such as `put kloset.json`
  */
 export function translateSystemError(error: unknown, operation: string, url: string): unknown {
-  const errorCode = systemCode(error);
+  const errorCode = getSystemErrorCode(error);
   if (errorCode === undefined) return error;
   const description = descriptionsByErrorCode[errorCode] ?? {
     ...ioFailure,

@@ -7,13 +7,13 @@ import { openLocal } from './open-local.ts';
 import { openFileTree } from './file-tree.ts';
 import { newTemporaryPath } from './temporary-file.ts';
 import { systemError } from './testing/system-error.ts';
-import { temporaryRoot } from './testing/temporary-root.ts';
+import { useTemporaryRootPerTest } from './testing/temporary-root.ts';
 import { withDiskHook } from './testing/disk-with-hooks.ts';
 
 const day = 24 * 3600;
 
 describe('temporary files of other processes', () => {
-  const root = temporaryRoot();
+  const root = useTemporaryRootPerTest();
   const folder = (): string => path.join(root.path, '.tmp');
 
   /** Creates a temporary file of the given age. Its name is this process's, with some parts replaced. */

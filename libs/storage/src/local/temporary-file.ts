@@ -26,7 +26,7 @@ export async function createTemporaryFile(tree: FileTree): Promise<TemporaryFile
     return { path: filePath, file: await tree.disk.create(filePath) };
   } catch (error) {
     if (!hasSystemCode(error, 'ENOENT')) throw error;
-    tree.folders.forget(tree.temporaryFolder);
+    tree.folders.evictWithParents(tree.temporaryFolder);
     await makeTemporaryFolder(tree);
     return { path: filePath, file: await tree.disk.create(filePath) };
   }

@@ -20,8 +20,9 @@ export function limitResponseSize(client: S3Client, maxBytes: number): void {
       async (args) => {
         const result = await next(args);
         const answer = result.response as { statusCode: number; body?: unknown };
-        const isObject = commandName === 'GetObjectCommand' && answer.statusCode < 300;
-        if (!isObject && answer.body instanceof Readable) answer.body = limitBodySize(answer.body, maxBytes);
+        const isObjectDownload = commandName === 'GetObjectCommand' && answer.statusCode < 300;
+        if (!isObjectDownload && answer.body instanceof Readable)
+          answer.body = limitBodySize(answer.body, maxBytes);
         return result;
       },
     // Use the lowest priority, so that this middleware sees the response before the SDK parses it.
@@ -37,18 +38,18 @@ const MAX_XML_TAGS = 100_000;
 
 function limitBodySize(body: Readable, maxBytes: number): Readable {
   let bytes = 0;
-  let tags = 0;
+  let xmlTagCount = 0;
   const countingStream = new Transform({
     transform(part: Buffer, _encoding, done) {
       bytes += part.length;
       for (let tagOffset = part.indexOf('<'); tagOffset !== -1; tagOffset = part.indexOf('<', tagOffset + 1))
-        tags++;
-      if (bytes <= maxBytes && tags <= MAX_XML_TAGS) {
+        xmlTagCount++;
+      if (bytes <= maxBytes && xmlTagCount <= MAX_XML_TAGS) {
         done(null, part);
         return;
       }
-      const limit = bytes > maxBytes ? `${maxBytes} bytes` : `${MAX_XML_TAGS} XML tags`;
-      done(new StorageError('storage.bad-answer', `The server's answer has more than ${limit}.`));
+      const exceededLimitText = bytes > maxBytes ? `${maxBytes} bytes` : `${MAX_XML_TAGS} XML tags`;
+      done(new StorageError('storage.bad-answer', `The server's answer has more than ${exceededLimitText}.`));
     },
   });
   body.once('error', (error) => countingStream.destroy(error));
@@ -61,7 +62,7 @@ export function trackServerClock(client: S3Client, clock: ServerClock): void {
   client.middlewareStack.add(
     (next) => async (args) => {
       const result = await next(args);
-      clock.observe((result.response as { headers?: Record<string, string> }).headers?.['date']);
+      clock.updateFromDateHeader((result.response as { headers?: Record<string, string> }).headers?.['date']);
       return result;
     },
     { step: 'deserialize', name: 'klosetClock', priority: 'low' },

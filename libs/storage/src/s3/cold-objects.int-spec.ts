@@ -43,10 +43,16 @@ await describeWith(requireMoto(), 'objects in a cold storage class on moto', (pr
           'kloset.json': undefined,
         });
         expect((await storage.stat(CHUNK))!.storageClass).toBe(chunkClass);
-        expect(storage.cold!.isReadable(chunkClass)).toBe(false);
-        expect(await storage.cold!.warmth(CHUNK)).toEqual({ state: 'frozen', storageClass: chunkClass });
-        expect(await storage.cold!.warmth('kloset.json')).toEqual({ state: 'hot', storageClass: undefined });
-        expect(await storage.cold!.warmth('not-there')).toBeUndefined();
+        expect(storage.cold!.isAlwaysReadableClass(chunkClass)).toBe(false);
+        expect(await storage.cold!.getRetrievalState(CHUNK)).toEqual({
+          state: 'frozen',
+          storageClass: chunkClass,
+        });
+        expect(await storage.cold!.getRetrievalState('kloset.json')).toEqual({
+          state: 'hot',
+          storageClass: undefined,
+        });
+        expect(await storage.cold!.getRetrievalState('not-there')).toBeUndefined();
         await expect(storage.get(CHUNK)).rejects.toMatchObject({ code: 'storage.frozen', retryable: false });
         // A repeated put reports "exists" without reading the object.
         expect(await storage.put(CHUNK, Buffer.from('rows'))).toBe('exists');
@@ -55,22 +61,22 @@ await describeWith(requireMoto(), 'objects in a cold storage class on moto', (pr
   );
 
   it('can be retrieved, report the progress, and are then readable', async () => {
-    await server.thawAfter(3);
+    await server.setPollsUntilThawed(3);
     await using('thawed', 'GLACIER', async (storage) => {
       await storage.put(CHUNK, Buffer.from('rows'));
       expect(await storage.cold!.thaw(CHUNK, WISH)).toBe('asked');
       const seen: string[] = [];
       for (let looks = 0; looks < 20 && seen.at(-1) !== 'thawed'; looks++) {
-        seen.push((await storage.cold!.warmth(CHUNK))!.state);
+        seen.push((await storage.cold!.getRetrievalState(CHUNK))!.state);
       }
       expect(new Set(seen)).toEqual(new Set(['thawing', 'thawed']));
-      const warmth = await storage.cold!.warmth(CHUNK);
+      const warmth = await storage.cold!.getRetrievalState(CHUNK);
       const until = warmth!.state === 'thawed' ? warmth!.until! : new Date(0);
       expect(until.getTime() - Date.now()).toBeGreaterThan(2 * 86_400_000);
       expect((await storage.get(CHUNK)).toString()).toBe('rows');
       // Another request extends the lifetime of the copy.
       expect(await storage.cold!.thaw(CHUNK, { ...WISH, days: 9 })).toBe('readable');
-      const extended = await storage.cold!.warmth(CHUNK);
+      const extended = await storage.cold!.getRetrievalState(CHUNK);
       expect(extended!.state === 'thawed' && extended!.until! > until).toBe(true);
     });
   });
@@ -78,8 +84,11 @@ await describeWith(requireMoto(), 'objects in a cold storage class on moto', (pr
   it('need no retrieval in an instant-access class', async () => {
     await using('instant', 'GLACIER_IR', async (storage) => {
       await storage.put(CHUNK, Buffer.from('rows'));
-      expect(storage.cold!.isReadable('GLACIER_IR')).toBe(true);
-      expect(await storage.cold!.warmth(CHUNK)).toEqual({ state: 'hot', storageClass: 'GLACIER_IR' });
+      expect(storage.cold!.isAlwaysReadableClass('GLACIER_IR')).toBe(true);
+      expect(await storage.cold!.getRetrievalState(CHUNK)).toEqual({
+        state: 'hot',
+        storageClass: 'GLACIER_IR',
+      });
       expect(await storage.cold!.thaw(CHUNK, WISH)).toBe('readable');
       expect((await storage.get(CHUNK)).toString()).toBe('rows');
     });
@@ -120,12 +129,12 @@ describe('retrieval from cold storage', () => {
   });
 
   it('treats 409 as already in progress', async () => {
-    server.answer((_request, response) => sendS3Error(response, 409, 'RestoreAlreadyInProgress'));
+    server.setRequestHandler((_request, response) => sendS3Error(response, 409, 'RestoreAlreadyInProgress'));
     expect(await storage.cold!.thaw('a', WISH)).toBe('under-way');
   });
 
   it('fails immediately with advice if there is no expedited capacity', async () => {
-    server.answer((_request, response) =>
+    server.setRequestHandler((_request, response) =>
       sendS3Error(response, 503, 'GlacierExpeditedRetrievalNotAvailable'),
     );
     await expect(storage.cold!.thaw('a', { tier: 'expedited', days: 1 })).rejects.toMatchObject({
@@ -136,7 +145,7 @@ describe('retrieval from cold storage', () => {
   });
 
   it('reports a tier that the storage class does not support', async () => {
-    server.answer((request, response) => {
+    server.setRequestHandler((request, response) => {
       if (request.method === 'HEAD') {
         return void response.writeHead(200, head({ 'x-amz-storage-class': 'DEEP_ARCHIVE' })).end();
       }
@@ -150,19 +159,19 @@ describe('retrieval from cold storage', () => {
   });
 
   it('reports missing permissions', async () => {
-    server.answer((_request, response) => sendS3Error(response, 403, 'AccessDenied'));
+    server.setRequestHandler((_request, response) => sendS3Error(response, 403, 'AccessDenied'));
     await expect(storage.cold!.thaw('a', WISH)).rejects.toMatchObject({ code: 'storage.denied' });
   });
 
   it('works on an older version by id, and advises how to retrieve it', async () => {
-    server.answer((request, response) => {
+    server.setRequestHandler((request, response) => {
       if (request.method === 'HEAD')
         response.writeHead(200, head({ 'x-amz-storage-class': 'GLACIER' })).end();
       else if (request.method === 'POST') response.writeHead(202).end();
       else sendS3Error(response, 403, 'InvalidObjectState');
     });
     const version = '-v1';
-    expect(await storage.cold!.warmth('a', { version })).toMatchObject({ state: 'frozen' });
+    expect(await storage.cold!.getRetrievalState('a', { version })).toMatchObject({ state: 'frozen' });
     expect(await storage.cold!.thaw('a', WISH, { version })).toBe('asked');
     await expect(storage.versions!.get('a', version)).rejects.toMatchObject({
       code: 'storage.frozen',
@@ -175,7 +184,7 @@ describe('retrieval from cold storage', () => {
 
   it('omits the number of days for archived INTELLIGENT_TIERING objects', async () => {
     const bodies: string[] = [];
-    server.answer((request, response) => {
+    server.setRequestHandler((request, response) => {
       if (request.method === 'HEAD') {
         const archived = {
           'x-amz-storage-class': 'INTELLIGENT_TIERING',
@@ -194,20 +203,23 @@ describe('retrieval from cold storage', () => {
         response.writeHead(202).end();
       });
     });
-    expect(storage.cold!.isReadable('INTELLIGENT_TIERING')).toBe(false);
-    expect(await storage.cold!.warmth('a')).toEqual({ state: 'frozen', storageClass: 'INTELLIGENT_TIERING' });
+    expect(storage.cold!.isAlwaysReadableClass('INTELLIGENT_TIERING')).toBe(false);
+    expect(await storage.cold!.getRetrievalState('a')).toEqual({
+      state: 'frozen',
+      storageClass: 'INTELLIGENT_TIERING',
+    });
     expect(await storage.cold!.thaw('a', WISH)).toBe('asked');
     expect(bodies).toHaveLength(2);
   });
 
   it('treats an expired copy as not retrieved', async () => {
     const restore = 'ongoing-request="false", expiry-date="Fri, 21 Dec 2012 00:00:00 GMT"';
-    server.answer(
+    server.setRequestHandler(
       (_request, response) =>
         void response
           .writeHead(200, head({ 'x-amz-storage-class': 'GLACIER', 'x-amz-restore': restore }))
           .end(),
     );
-    expect(await storage.cold!.warmth('a')).toEqual({ state: 'frozen', storageClass: 'GLACIER' });
+    expect(await storage.cold!.getRetrievalState('a')).toEqual({ state: 'frozen', storageClass: 'GLACIER' });
   });
 });

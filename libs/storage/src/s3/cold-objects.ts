@@ -12,9 +12,10 @@ const TIERS = { expedited: 'Expedited', standard: 'Standard', bulk: 'Bulk' } as 
 export function createColdStorageAccess(s3: S3Connection): ColdObjects {
   return {
     chunkClass: s3.address.chunkClass,
-    isReadable: (storageClass) => !isFrozenClass(storageClass) && storageClass !== INTELLIGENT_TIERING,
+    isAlwaysReadableClass: (storageClass) =>
+      !isFrozenClass(storageClass) && storageClass !== INTELLIGENT_TIERING,
 
-    async warmth(name, { signal, version } = {}) {
+    async getRetrievalState(name, { signal, version } = {}) {
       assertObjectName(name);
       return s3.request(`stat ${name}`, signal, 0, async (abortSignal) => {
         const answer = await headObject(s3, s3.address.prefix + name, version, abortSignal);

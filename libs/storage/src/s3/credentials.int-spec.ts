@@ -56,7 +56,9 @@ describe('a profile in the address', () => {
   const KEYS = 'aws_access_key_id = id\naws_secret_access_key = secret';
   beforeEach(async () => {
     [usual, nas] = await Promise.all([startHostileServer(), startHostileServer()]);
-    nas.answer((_request, response) => void response.writeHead(200, { 'content-length': 5 }).end('bytes'));
+    nas.setRequestHandler(
+      (_request, response) => void response.writeHead(200, { 'content-length': 5 }).end('bytes'),
+    );
   });
   afterEach(() => Promise.all([usual.stop(), nas.stop()]));
 
@@ -104,7 +106,7 @@ describe('a profile in the address', () => {
 
   it('uses AWS_DEFAULT_REGION when it has no region', async () => {
     process.env['AWS_DEFAULT_REGION'] = 'eu-north-1';
-    nas.answer(({ headers }, response) => void response.end(headers.authorization));
+    nas.setRequestHandler(({ headers }, response) => void response.end(headers.authorization));
     expect(await readWithProfile(`endpoint_url = ${nas.endpoint}`)).toContain('/eu-north-1/s3/');
   });
 
@@ -212,7 +214,7 @@ describe('expired credentials', () => {
 
   it('are reported with advice on renewing them when the web identity token has expired', async () => {
     const sts = await startHostileServer();
-    sts.answer((_request, response) => {
+    sts.setRequestHandler((_request, response) => {
       response.writeHead(400, { 'content-type': 'text/xml' });
       response.end(
         '<ErrorResponse><Error><Type>Sender</Type><Code>ExpiredTokenException</Code><Message>Token expired</Message></Error></ErrorResponse>',
@@ -252,7 +254,7 @@ describe('the credentials of an instance role', () => {
     [metadata, server] = await Promise.all([startHostileServer(), startHostileServer()]);
     Reflect.deleteProperty(process.env, 'AWS_EC2_METADATA_DISABLED');
     process.env['AWS_EC2_METADATA_SERVICE_ENDPOINT'] = metadata.endpoint;
-    server.answer(({ headers }, response) => {
+    server.setRequestHandler(({ headers }, response) => {
       signedBy = /Credential=([^/]+)/.exec(headers.authorization ?? '')?.[1];
       response.writeHead(200, { 'content-length': 5 }).end('bytes');
     });
@@ -270,7 +272,7 @@ describe('the credentials of an instance role', () => {
 
   it('are requested again if the first response is late', async () => {
     let tokens = 0;
-    metadata.answer(({ method, url, headers }, response) => {
+    metadata.setRequestHandler(({ method, url, headers }, response) => {
       const isFirst = method === 'PUT' && ++tokens === 1;
       if (isFirst) return;
       if (method === 'PUT') response.end('session');
@@ -283,13 +285,13 @@ describe('the credentials of an instance role', () => {
   });
 
   it('cause a retryable error if the service fails, and a permanent one if there is no role', async () => {
-    metadata.answer((_request, response) => response.writeHead(503).end());
+    metadata.setRequestHandler((_request, response) => response.writeHead(503).end());
     await expect(get()).rejects.toMatchObject({
       code: 'storage.bad-credentials',
       message: expect.stringContaining('gave no credentials in time') as string,
       retryable: true,
     });
-    metadata.answer(({ method }, response) =>
+    metadata.setRequestHandler(({ method }, response) =>
       response.writeHead(method === 'PUT' ? 200 : 404).end('session'),
     );
     await expect(get()).rejects.toMatchObject({
@@ -302,7 +304,7 @@ describe('the credentials of an instance role', () => {
     process.env['AWS_CONTAINER_CREDENTIALS_FULL_URI'] = `${metadata.endpoint}/v1/credentials`;
     // The SDK tries four times, a second apart, and then once with its older provider.
     let asked = 0;
-    metadata.answer((_request, response) => {
+    metadata.setRequestHandler((_request, response) => {
       if (++asked <= 5) response.writeHead(500).end();
       else response.end(JSON.stringify(keys));
     });

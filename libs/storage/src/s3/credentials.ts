@@ -23,13 +23,13 @@ export function createCredentialProvider(
   requestHandler: AwsRequestHandler,
 ): AwsCredentialIdentityProvider {
   // Bypass the SDK's file cache, with which each credentials file would be read only once in the life of the process.
-  const init = {
+  const providerOptions = {
     logger: SILENT,
     ignoreCache: true,
     profile: address.profile,
     clientConfig: { requestHandler },
   };
-  return readTrimmedEnvironmentCredentials(address) ?? createDefaultChainWithRetry(init);
+  return readTrimmedEnvironmentCredentials(address) ?? createDefaultChainWithRetry(providerOptions);
 }
 
 /**

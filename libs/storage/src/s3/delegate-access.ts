@@ -69,7 +69,7 @@ export interface S3Policy {
 /** The IAM policy for backups, monitoring and checks. It never allows bypassing a lock or changing the bucket. */
 export function buildS3Policy(
   url: string,
-  { locks, deletes }: { readonly locks: boolean; readonly deletes: boolean },
+  { locks: allowsLocking, deletes: allowsDeleting }: { readonly locks: boolean; readonly deletes: boolean },
 ): S3Policy {
   const { bucket, prefix, encryption } = parseS3Address(url);
   const buildAllowStatement = (
@@ -95,8 +95,8 @@ export function buildS3Policy(
         's3:GetObject',
         's3:GetObjectVersion',
         's3:PutObject',
-        ...(locks ? ['s3:GetObjectRetention', 's3:GetObjectLegalHold', 's3:PutObjectRetention'] : []),
-        ...(deletes ? ['s3:DeleteObject', 's3:DeleteObjectVersion'] : []),
+        ...(allowsLocking ? ['s3:GetObjectRetention', 's3:GetObjectLegalHold', 's3:PutObjectRetention'] : []),
+        ...(allowsDeleting ? ['s3:DeleteObject', 's3:DeleteObjectVersion'] : []),
       ]),
       ...(encryption?.algorithm.startsWith('aws:kms') === true
         ? [buildAllowStatement(kmsKey, ['kms:GenerateDataKey', 'kms:Decrypt'])]

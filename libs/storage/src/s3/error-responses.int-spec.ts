@@ -1,7 +1,7 @@
 import {
-  allowAllBut,
+  buildPolicyAllowingAllExcept,
   describeWith,
-  freePorts,
+  reserveFreePorts,
   makeCertificates,
   requireMinio,
   MinioServer,
@@ -65,7 +65,10 @@ await describeWith(requireMinio(), 'errors from MinIO are explained:', (program)
   });
 
   it('access is denied', async () => {
-    const stranger = await server.addUser('stranger', allowAllBut('s3:GetObject', 's3:ListBucket'));
+    const stranger = await server.addUser(
+      'stranger',
+      buildPolicyAllowingAllExcept('s3:GetObject', 's3:ListBucket'),
+    );
     const error = await captureError(server.url('bucket'), stranger);
     expect(error).toMatchObject({ code: 'storage.denied', retryable: false });
     expect(error.message).toContain('access is denied, and the request needs s3:GetObject');
@@ -106,7 +109,7 @@ describe('S3 errors are translated:', () => {
 
   /** Answers with an error. HEAD responses have no body. */
   const answer = (status: number, code: string, refusal?: Parameters<typeof sendS3Error>[3]): void =>
-    server.answer((request, response) => {
+    server.setRequestHandler((request, response) => {
       if (request.method === 'HEAD') response.writeHead(status, refusal?.headers).end();
       else sendS3Error(response, status, code, refusal);
     });
@@ -159,7 +162,7 @@ describe('S3 errors are translated:', () => {
     const version = (id: string, isLatest: boolean): string =>
       `<Version><Key>place/a</Key><VersionId>${id}</VersionId><IsLatest>${isLatest}</IsLatest><Size>3</Size>${written}</Version>`;
     const locked: string[] = [];
-    server.answer((request, response) => {
+    server.setRequestHandler((request, response) => {
       const query = new URL(request.url!, 'http://host').searchParams;
       if (query.has('list-type')) {
         response.end(
@@ -187,7 +190,7 @@ describe('S3 errors are translated:', () => {
 
   it('a wrong region is corrected for all concurrent requests', async () => {
     const waiting: (() => void)[] = [];
-    server.answer(({ headers }, response) => {
+    server.setRequestHandler(({ headers }, response) => {
       if (/\/eu-central-003\/s3\/aws4_request/.test(headers.authorization ?? ''))
         response.writeHead(200, { 'content-length': 5 }).end('bytes');
       else {
@@ -205,7 +208,7 @@ describe('S3 errors are translated:', () => {
 
   it('versions without ids, as on Google Cloud Storage, are ignored and the object is deleted directly', async () => {
     const asked: string[] = [];
-    server.answer(({ method, url }, response) => {
+    server.setRequestHandler(({ method, url }, response) => {
       asked.push(`${method} ${url!.replace(/\?.*/, '')}`);
       if (method !== 'GET')
         response.writeHead(method === 'DELETE' ? 204 : 200, { 'content-length': 0 }).end();
@@ -243,7 +246,7 @@ describe('the error explains the problem with a server', () => {
     tls.listen(0, '127.0.0.1');
     await once(tls, 'listening');
     plain = await startHostileServer();
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const [refusedConnection, nameless, untrusted, spoken] = await Promise.all(
       [
         `s3://bucket/?endpoint=http://127.0.0.1:${port}`,

@@ -60,7 +60,7 @@ describe('a broken or hostile S3 server', () => {
   }
 
   it('that never answers causes a retryable timeout', async () => {
-    server.answer(() => undefined);
+    server.setRequestHandler(() => undefined);
     const asking = open(SHORT_TIMEOUTS);
     expect(await failure(asking.get('a'))).toMatchObject({ code: 'storage.unreachable', retryable: true });
     expect(await failure(asking.put('a', Buffer.alloc(1000)))).toMatchObject({ code: 'storage.unreachable' });
@@ -69,7 +69,7 @@ describe('a broken or hostile S3 server', () => {
   });
 
   it('that stalls in the middle of an object causes a retryable timeout', async () => {
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       response.writeHead(200, { 'content-length': '1000' });
       response.write('the first bytes');
     });
@@ -79,7 +79,7 @@ describe('a broken or hostile S3 server', () => {
 
   it('that trickles bytes forever causes a timeout', async () => {
     const timers: NodeJS.Timeout[] = [];
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       response.writeHead(200, { 'content-length': '1000000' });
       timers.push(setInterval(() => response.write('x'), 50));
     });
@@ -90,7 +90,7 @@ describe('a broken or hostile S3 server', () => {
   });
 
   it('that announces a huge object is not read', async () => {
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       response.writeHead(200, { 'content-length': String(2 ** 40) });
       response.write('x');
     });
@@ -109,7 +109,7 @@ describe('a broken or hostile S3 server', () => {
   ])('that answers with nothing but empty entries does not fill memory: %s', async (_, mebibytes, code) => {
     const entry = '<Contents></Contents>';
     const count = Math.floor((mebibytes * 1024 * 1024) / entry.length);
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       response.writeHead(200, { 'content-type': 'application/xml' });
       response.end(`<ListBucketResult>${entry.repeat(count)}</ListBucketResult>`);
     });
@@ -119,7 +119,7 @@ describe('a broken or hostile S3 server', () => {
   });
 
   it('that omits the content length is rejected', async () => {
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       response.writeHead(200);
       response.write('x');
     });
@@ -128,7 +128,7 @@ describe('a broken or hostile S3 server', () => {
 
   it('that truncates an object is retried, and the partial data is discarded', async () => {
     let asked = 0;
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       if ((asked += 1) > 2) {
         object(response, 'all of it');
         return;
@@ -145,7 +145,7 @@ describe('a broken or hostile S3 server', () => {
   it('that sends data with a wrong checksum is retried', async () => {
     let asked = 0;
     const digest = createHash('sha256').update('the right bytes').digest('base64');
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       object(response, (asked += 1) === 1 ? 'the wrong bytes' : 'the right bytes', {
         'x-amz-checksum-sha256': digest,
       });
@@ -157,11 +157,11 @@ describe('a broken or hostile S3 server', () => {
 
   it('that returns the wrong range or the whole object is detected', async () => {
     const range = { offset: 2, length: 3 };
-    server.answer((_request, response) => object(response, '0123456789'));
+    server.setRequestHandler((_request, response) => object(response, '0123456789'));
     expect(await failure(storage.get('a', range))).toMatchObject({ code: 'storage.bad-answer' });
 
     const partly = (contentRange: string, bytes: string): void =>
-      server.answer((_request, response) => {
+      server.setRequestHandler((_request, response) => {
         response.writeHead(206, { 'content-length': String(bytes.length), 'content-range': contentRange });
         response.end(bytes);
       });
@@ -175,7 +175,7 @@ describe('a broken or hostile S3 server', () => {
 
   it('that sends an endless listing is cut off before it exhausts memory', async () => {
     let sent = 0;
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       response.writeHead(200, { 'content-type': 'application/xml' });
       response.write('<ListBucketResult>');
       const page = 'x'.repeat(64_000);
@@ -195,16 +195,16 @@ describe('a broken or hostile S3 server', () => {
       `<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>${token}</NextContinuationToken>
        <Contents><Key>place/a</Key><Size>1</Size><LastModified>2026-11-25T00:00:00.000Z</LastModified></Contents>
        </ListBucketResult>`;
-    server.answer((_request, response) => object(response, page('same')));
+    server.setRequestHandler((_request, response) => object(response, page('same')));
     expect(await failure(drain(storage.list('')))).toMatchObject({ code: 'storage.bad-answer' });
     let number = 0;
-    server.answer((_request, response) => object(response, page(`next-${(number += 1)}`)));
+    server.setRequestHandler((_request, response) => object(response, page(`next-${(number += 1)}`)));
     expect(await failure(drain(storage.list('')))).toMatchObject({ code: 'storage.bad-answer' });
     expect(number).toBeLessThan(4);
   });
 
   it('that lists keys outside the prefix is detected', async () => {
-    server.answer((_request, response) =>
+    server.setRequestHandler((_request, response) =>
       object(
         response,
         `<ListBucketResult><Contents><Key>another/a</Key><Size>1</Size>
@@ -215,12 +215,12 @@ describe('a broken or hostile S3 server', () => {
   });
 
   it('that sends invalid XML or an XML bomb does no harm', async () => {
-    server.answer((_request, response) => object(response, '<html>Welcome to this router</html'));
+    server.setRequestHandler((_request, response) => object(response, '<html>Welcome to this router</html'));
     expect(await failure(drain(storage.list('')))).toMatchObject({ code: 'storage.bad-answer' });
     const levels = Array.from({ length: 9 }, (_, i) => `<!ENTITY l${i + 1} "${`&l${i};`.repeat(10)}">`).join(
       '',
     );
-    server.answer((_request, response) =>
+    server.setRequestHandler((_request, response) =>
       object(
         response,
         `<?xml version="1.0"?><!DOCTYPE x [<!ENTITY l0 "0123456789">${levels}]><ListBucketResult><Name>&l9;</Name></ListBucketResult>`,
@@ -233,7 +233,7 @@ describe('a broken or hostile S3 server', () => {
 
   it('that fails repeatedly is retried until it succeeds', async () => {
     let asked = 0;
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       asked += 1;
       if (asked === 1) {
         sendS3Error(response, 500, 'InternalError');
@@ -267,7 +267,7 @@ describe('a broken or hostile S3 server', () => {
     const other = await startHostileServer();
     try {
       for (const status of [301, 302, 307, 308]) {
-        server.answer(
+        server.setRequestHandler(
           (_request, response) =>
             void response.writeHead(status, { location: `${other.endpoint}/bucket/place/a` }).end(),
         );
@@ -281,7 +281,7 @@ describe('a broken or hostile S3 server', () => {
 
   it('with a skewed clock is retried with its own time, which now() then returns', async () => {
     const ahead = 3_600_000;
-    server.answer((request, response) => {
+    server.setRequestHandler((request, response) => {
       response.sendDate = false;
       response.setHeader('date', new Date(Date.now() + ahead).toUTCString());
       const [, year, month, day, hour, minute] = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)/
@@ -301,14 +301,14 @@ describe('a broken or hostile S3 server', () => {
   });
 
   it('that rejects every timestamp causes a clock-skew error', async () => {
-    server.answer((_request, response) => sendS3Error(response, 403, 'RequestTimeTooSkewed'));
+    server.setRequestHandler((_request, response) => sendS3Error(response, 403, 'RequestTimeTooSkewed'));
     expect(await failure(storage.get('a'))).toMatchObject({ code: 'storage.clock-skew', retryable: false });
   });
 
   it('that stores a put but loses the response still results in "created" after the retry', async () => {
     const held = new Map<string, Buffer>();
     let lost = false;
-    server.answer((request, response) => {
+    server.setRequestHandler((request, response) => {
       const key = request.url!.replace(/\?.*/, '');
       const parts: Buffer[] = [];
       request.on('data', (part: Buffer) => parts.push(part));
@@ -341,7 +341,7 @@ describe('a broken or hostile S3 server', () => {
 
   it('that ignores If-None-Match is detected by the first put, and later puts check for existence first', async () => {
     const held = new Map<string, Buffer>();
-    server.answer((request, response) => {
+    server.setRequestHandler((request, response) => {
       const parts: Buffer[] = [];
       request.on('data', (part: Buffer) => parts.push(part));
       request.on('end', () => {
@@ -367,7 +367,7 @@ describe('a broken or hostile S3 server', () => {
   });
 
   it('that rejects If-None-Match is detected too', async () => {
-    server.answer((request, response) => {
+    server.setRequestHandler((request, response) => {
       if (request.method === 'HEAD') return void response.writeHead(404).end();
       if (request.headers['if-none-match'] !== undefined) {
         sendS3Error(response, 501, 'NotImplemented');
@@ -383,7 +383,7 @@ describe('a broken or hostile S3 server', () => {
     /** Accepts the first put of each name, and lets the test answer the second. */
     function answerAgain(again: (response: ServerResponse) => void): void {
       const held = new Set<string>();
-      server.answer((request, response) => {
+      server.setRequestHandler((request, response) => {
         request.on('end', () => {
           const isHeld = held.has(request.url!);
           held.add(request.url!);
@@ -418,7 +418,7 @@ describe('a broken or hostile S3 server', () => {
   });
 
   it('does not delay requests that are aborted', async () => {
-    server.answer(() => undefined);
+    server.setRequestHandler(() => undefined);
     const controller = new AbortController();
     const reason = new Error('no longer wanted');
     const many = Array.from({ length: 40 }, () =>

@@ -112,7 +112,7 @@ await describeWith(requireVersitygw(), 'credentials that may only put, get and l
   it('make the lock test inconclusive instead of successful', async () => {
     await makeBucket('probed', true);
     const storage = openWithCredentials(server.url('probed'), writer);
-    const { enforced, reason } = await storage.lock!.verify();
+    const { enforced, reason } = await storage.lock!.verifyEnforcement();
     expect(enforced).toBeUndefined();
     expect(reason).toContain('these credentials may not');
     await storage.close();

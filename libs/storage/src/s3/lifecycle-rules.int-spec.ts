@@ -72,7 +72,7 @@ describe('a rule that moves objects to INTELLIGENT_TIERING', () => {
   async function rulesWith(archives: string | undefined): Promise<unknown[]> {
     const server = await startHostileServer();
     const move = '<Transition><Days>30</Days><StorageClass>INTELLIGENT_TIERING</StorageClass></Transition>';
-    server.answer(({ url }, response) => {
+    server.setRequestHandler(({ url }, response) => {
       if (url!.includes('lifecycle'))
         response.end(
           `<LifecycleConfiguration><Rule><ID>cheap</ID><Status>Enabled</Status><Filter><Prefix></Prefix></Filter>${move}</Rule></LifecycleConfiguration>`,
@@ -85,7 +85,7 @@ describe('a rule that moves objects to INTELLIGENT_TIERING', () => {
     });
     const storage = openWithCredentials(`s3://bucket/prod?endpoint=${server.endpoint}&region=us-east-1`);
     try {
-      return [...(await storage.lifecycle!.rules())!];
+      return [...(await storage.lifecycle!.readRules())!];
     } finally {
       await storage.close();
       await server.stop();
@@ -128,7 +128,7 @@ await describeWith(requireMinio(), 'the lifecycle rules of a bucket on MinIO', (
 
   it('are empty at first and then match what was configured', async () => {
     const storage = openWithCredentials(server.url('bucket', 'prod'), server.credentials);
-    expect(await storage.lifecycle!.rules()).toEqual([]);
+    expect(await storage.lifecycle!.readRules()).toEqual([]);
     const client = new S3Client({
       endpoint: server.endpoint,
       forcePathStyle: true,
@@ -142,7 +142,7 @@ await describeWith(requireMinio(), 'the lifecycle rules of a bucket on MinIO', (
     await client.send(
       new PutBucketLifecycleConfigurationCommand({ Bucket: 'bucket', LifecycleConfiguration: { Rules } }),
     );
-    expect(await storage.lifecycle!.rules()).toEqual([
+    expect(await storage.lifecycle!.readRules()).toEqual([
       { id: 'after 90 days', prefix: '', minBytes: 0, maxBytes: Infinity, does: 'delete', afterDays: 90 },
     ]);
     client.destroy();

@@ -29,7 +29,7 @@ const UNREADABLE_STATUSES = [400, 403, 405, 501];
  */
 export function createLifecycleRuleReader(s3: S3Connection): Lifecycle {
   return {
-    rules: ({ signal } = {}) =>
+    readRules: ({ signal } = {}) =>
       s3.request('read the lifecycle rules of the bucket', signal, 0, async (abortSignal) => {
         try {
           const lifecycle = await s3.client.send(
@@ -69,15 +69,15 @@ export function selectRulesForStorePrefix(
   return rules.flatMap((rule) => {
     const scope = rule.Status === 'Enabled' ? getRuleScope(rule, storePrefix) : undefined;
     if (scope === undefined) return [];
-    const { hasSizes, ...filter } = scope;
+    const { hasSizeFilter, ...filter } = scope;
     const minBytes =
-      hasSizes || minimumSizeSetting !== 'all_storage_classes_128K'
+      hasSizeFilter || minimumSizeSetting !== 'all_storage_classes_128K'
         ? filter.minBytes
         : Math.max(filter.minBytes, MIN_TRANSITION_BYTES);
     const { Days: days, Date: date } = rule.Expiration ?? {};
-    const expires = days !== undefined || date !== undefined;
+    const hasExpiration = days !== undefined || date !== undefined;
     return [
-      ...(expires ? [{ ...filter, does: 'delete' as const, afterDays: days ?? 0 }] : []),
+      ...(hasExpiration ? [{ ...filter, does: 'delete' as const, afterDays: days ?? 0 }] : []),
       ...(rule.Transitions ?? []).map(({ Days, StorageClass: storageClass }) => ({
         ...filter,
         minBytes,
@@ -159,7 +159,7 @@ function withArchiveTransitions(
 }
 
 type RuleScope = Pick<LifecycleRule, 'id' | 'prefix' | 'minBytes' | 'maxBytes'> & {
-  readonly hasSizes: boolean;
+  readonly hasSizeFilter: boolean;
 };
 
 /**
@@ -181,6 +181,6 @@ function getRuleScope(rule: S3Rule, storePrefix: string): RuleScope | undefined 
     prefix: prefix.slice(storePrefix.length),
     minBytes: sizeGreaterThan === undefined ? 0 : sizeGreaterThan + 1,
     maxBytes: sizeLessThan === undefined ? Infinity : sizeLessThan - 1,
-    hasSizes: sizeGreaterThan !== undefined || sizeLessThan !== undefined,
+    hasSizeFilter: sizeGreaterThan !== undefined || sizeLessThan !== undefined,
   };
 }

@@ -115,12 +115,12 @@ function describeLocksAndVersions(start: () => Promise<MinioServer | VersityServ
       const wanted = { enabled: true, versioned: true, enforced: true, reason: undefined };
       await Promise.all([
         using(server.url('locked', 'probe'), async (storage) => {
-          expect(await storage.lock!.verify()).toEqual({ ...wanted, byDefault: undefined });
+          expect(await storage.lock!.verifyEnforcement()).toEqual({ ...wanted, byDefault: undefined });
           expect(await listNames(storage)).toEqual([]);
           expect(await storage.versions!.removed!('')).toEqual([]);
         }),
         using(server.url('governed'), async (storage) =>
-          expect(await storage.lock!.verify()).toEqual({
+          expect(await storage.lock!.verifyEnforcement()).toEqual({
             ...wanted,
             byDefault: { mode: 'governance', days: 7 },
           }),
@@ -131,7 +131,7 @@ function describeLocksAndVersions(start: () => Promise<MinioServer | VersityServ
 
     it('in default compliance mode is reported but not tested', async () => {
       await using(server.url('complied'), async (storage) =>
-        expect(await storage.lock!.verify()).toMatchObject({
+        expect(await storage.lock!.verifyEnforcement()).toMatchObject({
           enabled: true,
           byDefault: { mode: 'compliance', days: 7 },
           enforced: undefined,
@@ -142,7 +142,7 @@ function describeLocksAndVersions(start: () => Promise<MinioServer | VersityServ
 
     it('is reported as missing in a bucket without Object Lock', async () => {
       await using(server.url('plain'), async (storage) =>
-        expect(await storage.lock!.verify()).toMatchObject({
+        expect(await storage.lock!.verifyEnforcement()).toMatchObject({
           enabled: false,
           versioned: false,
           enforced: false,
@@ -221,7 +221,7 @@ function describeLocksAndVersions(start: () => Promise<MinioServer | VersityServ
       await using(url, (storage) => storage.put('a', Buffer.from('good')));
       for (let i = 1; i < 24; i++) await overwrite('locked', 'often/a', `bad ${i}`);
       const proxy = await TcpProxy.start(Number(port));
-      proxy.slow({ delayMs: 25 });
+      proxy.setLinkSpeed({ delayMs: 25 });
       // Reading the locks of all versions alone exceeds this timeout. Retries allow for a busy machine.
       const limits = { baseMs: 1000 };
       const far = withRetry(
@@ -272,8 +272,8 @@ function describeLocksAndVersions(start: () => Promise<MinioServer | VersityServ
           hidden.map(async ({ version }) => (await storage.versions!.get('a', version)).toString()),
         );
         expect(texts).toEqual(['the second one', 'the first']);
-        expect(await storage.cold!.warmth('a')).toBeUndefined();
-        expect(await storage.cold!.warmth('a', hidden[1])).toMatchObject({ state: 'hot' });
+        expect(await storage.cold!.getRetrievalState('a')).toBeUndefined();
+        expect(await storage.cold!.getRetrievalState('a', hidden[1])).toMatchObject({ state: 'hot' });
         expect((await storage.versions!.removed!('')).map(({ name }) => name)).toEqual(['a']);
       });
     });
@@ -362,7 +362,7 @@ describe('a lock that a server reports', () => {
   });
 
   const answerWith = (headers: Record<string, string>): void =>
-    server.answer((request, response) => {
+    server.setRequestHandler((request, response) => {
       const { method, url = '' } = request;
       if (method === 'HEAD') response.writeHead(200, headers).end();
       else if (method === 'GET')
@@ -402,7 +402,7 @@ describe('a lock that a server reports', () => {
   it('is extended with MD5 even if objects are verified with SHA-256', async () => {
     const other = openWithCredentials(`s3://bucket/?endpoint=${server.endpoint}`);
     const sum = hash('sha256', 'bytes', 'base64');
-    server.answer((_request, response) => {
+    server.setRequestHandler((_request, response) => {
       response.writeHead(200, { 'content-length': 5, 'x-amz-checksum-sha256': sum }).end('bytes');
     });
     await other.get('a');

@@ -18,7 +18,7 @@ export function createObjectLock(s3: S3Connection): ObjectLock {
   return {
     requestedTerms: s3.address.lock,
 
-    verify: ({ signal } = {}) => verifyLockEnforcement(s3, signal),
+    verifyEnforcement: ({ signal } = {}) => verifyLockEnforcement(s3, signal),
 
     async getLock(name, { signal } = {}) {
       assertObjectName(name);

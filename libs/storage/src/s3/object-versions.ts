@@ -145,11 +145,11 @@ function buildThawCommand(
     region,
     profile,
   };
-  const words = Object.entries(options).flatMap(([name, value]) =>
+  const optionArguments = Object.entries(options).flatMap(([name, value]) =>
     // Use `--name=value`, because a version id may start with a dash.
     value === undefined ? [] : [`--${name}=${quoteForShell(value)}`],
   );
-  return ['aws s3api restore-object', ...words].join(' ');
+  return ['aws s3api restore-object', ...optionArguments].join(' ');
 }
 
 function quoteForShell(word: string): string {

@@ -42,12 +42,12 @@ export function connectS3(
   profile?: AwsProfile,
 ): S3Connection {
   ensureHomeVariable();
-  const region = createRegionResolver(address, () => client.config.serviceConfiguredEndpoint?.());
+  const regionResolver = createRegionResolver(address, () => client.config.serviceConfiguredEndpoint?.());
   const requestHandler = createRequestHandler(createStorageClient(limits, findCaFile(address, profile)));
   const client: S3Client = new S3Client({
     ...buildClientConfig(address, profile),
     requestHandler,
-    region: region.current,
+    region: regionResolver.resolveRegion,
     credentials: credentials ?? createCredentialProvider(address, requestHandler),
   });
   if (profile !== undefined)
@@ -82,7 +82,7 @@ export function connectS3(
     clock,
     request: (operation, signal, bytes, work) =>
       request(operation, signal, bytes, (combinedSignal, allow) =>
-        retryAfterClockOrRegionCorrection(region, () => work(combinedSignal, allow)),
+        retryAfterClockOrRegionCorrection(regionResolver, () => work(combinedSignal, allow)),
       ),
     close: () => client.destroy(),
   };
@@ -97,19 +97,19 @@ async function retryAfterClockOrRegionCorrection<T>(region: Region, work: () => 
     return await work();
   } catch (error) {
     const metadata = (error as { $metadata?: { clockSkewCorrected?: boolean } } | undefined)?.$metadata;
-    if (metadata?.clockSkewCorrected !== true && !region.learnFrom(error)) throw error;
+    if (metadata?.clockSkewCorrected !== true && !region.adoptRegionFromError(error)) throw error;
     return work();
   }
 }
 
 /** The region that requests are signed for. */
 interface Region {
-  readonly current: () => Promise<string>;
+  readonly resolveRegion: () => Promise<string>;
   /**
    * Adopts the region named in an error, unless one is configured. Returns true if the request should be
    * repeated.
    */
-  learnFrom(error: unknown): boolean;
+  adoptRegionFromError(error: unknown): boolean;
 }
 
 /**
@@ -120,11 +120,12 @@ function createRegionResolver(
   { region, endpoint, profile }: S3Address,
   configuredEndpoint: () => Promise<string | undefined> | undefined,
 ): Region {
-  if (region !== undefined) return { current: () => Promise.resolve(region), learnFrom: () => false };
+  if (region !== undefined)
+    return { resolveRegion: () => Promise.resolve(region), adoptRegionFromError: () => false };
   const { config } = new S3Client(profile === undefined ? {} : { profile });
   let guessedRegion: string | undefined;
   return {
-    async current() {
+    async resolveRegion() {
       if (guessedRegion !== undefined) return guessedRegion;
       try {
         return await config.region();
@@ -136,7 +137,7 @@ function createRegionResolver(
         return (guessedRegion = 'us-east-1');
       }
     },
-    learnFrom(error) {
+    adoptRegionFromError(error) {
       const correctRegion = guessedRegion === undefined ? undefined : findCorrectRegion(error);
       if (correctRegion === undefined) return false;
       // A concurrent request may already have corrected the region, but this request still needs a retry.

@@ -268,11 +268,11 @@ function classifyRegionError(error: Error): ErrorDescription | undefined {
 /** Extracts the correct region from a server's error, if it names one. */
 export function findCorrectRegion(error: unknown): string | undefined {
   if (!isError(error)) return undefined;
-  const hint =
+  const regionHint =
     (error as { Region?: unknown }).Region ??
     getResponseHeader(error, 'x-amz-bucket-region') ??
     /region .* is wrong; expecting '([^']+)'/.exec(error.message)?.[1];
-  return typeof hint === 'string' && /^[a-z0-9-]+$/.test(hint) ? hint : undefined;
+  return typeof regionHint === 'string' && /^[a-z0-9-]+$/.test(regionHint) ? regionHint : undefined;
 }
 
 function getResponseHeader(error: Error, name: string): unknown {

@@ -27,10 +27,10 @@ export async function openS3(url: string, { s3Credentials, create }: OpenOptions
   try {
     if (create === true && (await listObjects(s3, '', {}).next()).done === true) {
       // Listings skip names that begin with a dot, so objects that cannot be deleted do not disturb the store.
-      const prefix = `${address.prefix}.init-probe-${randomBytes(8).toString('hex')}/`;
+      const probePrefix = `${address.prefix}.init-probe-${randomBytes(8).toString('hex')}/`;
       const limits = { ...s3.limits, namesPerPage: 3 };
       await verifyServerCompatibility(
-        createS3Storage({ ...s3, limits, address: { ...address, prefix, lock: undefined } }),
+        createS3Storage({ ...s3, limits, address: { ...address, prefix: probePrefix, lock: undefined } }),
         address.url,
       );
     }

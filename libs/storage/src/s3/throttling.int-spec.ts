@@ -15,7 +15,7 @@ describe('a server that throttles requests', () => {
     let running = 0;
     let refused = 0;
     let kept = 0;
-    server.answer((request, response) => {
+    server.setRequestHandler((request, response) => {
       running += 1;
       const isTooMuch = running > bears;
       request.once('end', () =>
@@ -56,7 +56,7 @@ it('a slow link gets fewer concurrent requests until they finish in time', async
   const patient = withRetry(storage, { random: () => 0, giveUpAfterMs: 100_000 });
   const bears = 4;
   const underWay = new Set<ServerResponse>();
-  server.answer((_request, response) => {
+  server.setRequestHandler((_request, response) => {
     underWay.add(response);
     response.once('close', () => underWay.delete(response));
     // Above its capacity, the link completes no request.

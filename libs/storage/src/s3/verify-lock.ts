@@ -71,7 +71,7 @@ function createLockProbe(s3: S3Connection, abortSignal: AbortSignal): LockProbe 
       return version;
     },
     exists: async (version) => (await headObject(s3, target.Key, version, abortSignal)) !== undefined,
-    async remove(version) {
+    async tryDeleteVersion(version) {
       try {
         await s3.client.send(new DeleteObjectCommand({ ...target, VersionId: version }), { abortSignal });
         return true;
@@ -81,7 +81,7 @@ function createLockProbe(s3: S3Connection, abortSignal: AbortSignal): LockProbe 
         throw error;
       }
     },
-    refusal(error) {
+    interpretPutError(error) {
       const status = getHttpStatus(error);
       if (status === 403)
         return {

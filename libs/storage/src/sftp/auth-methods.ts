@@ -37,12 +37,13 @@ export async function listAuthMethods(address: SftpAddress): Promise<AnyAuthMeth
   if (address.identityFiles.length === 0 && address.passwordFile === undefined) {
     const configuredFiles = address.sshConfig?.identityFiles ?? [];
     await addUsableKeyFiles(configuredFiles);
-    const agent = address.sshConfig?.agent ?? process.env['SSH_AUTH_SOCK'] ?? '';
-    if (agent !== '' && agent !== 'none') methods.push({ type: 'agent', username, agent });
+    const agentSocket = address.sshConfig?.agent ?? process.env['SSH_AUTH_SOCK'] ?? '';
+    if (agentSocket !== '' && agentSocket !== 'none')
+      methods.push({ type: 'agent', username, agent: agentSocket });
     const homePath = getHomeFolder();
-    const defaults =
+    const defaultKeyFiles =
       homePath === undefined ? [] : DEFAULT_KEYS.map((name) => path.join(homePath, '.ssh', name));
-    await addUsableKeyFiles(defaults.filter((file) => !configuredFiles.includes(file)));
+    await addUsableKeyFiles(defaultKeyFiles.filter((file) => !configuredFiles.includes(file)));
   }
   if (address.passwordFile !== undefined) {
     const password = await readSecret(address.passwordFile);

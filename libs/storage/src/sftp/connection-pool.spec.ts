@@ -21,10 +21,14 @@ describe('createConnectionPool', () => {
       made.push(testConnection());
       return Promise.resolve(made.at(-1)!);
     });
-    const all = await Promise.all([pool.take(), pool.take(), pool.take()]);
+    const all = await Promise.all([
+      pool.getLeastBusyConnection(),
+      pool.getLeastBusyConnection(),
+      pool.getLeastBusyConnection(),
+    ]);
     expect(new Set(all)).toEqual(new Set([made[0]]));
     made[0]!.isOpen = false;
-    expect(await pool.take()).toBe(made[1]);
+    expect(await pool.getLeastBusyConnection()).toBe(made[1]);
     expect(made).toHaveLength(2);
   });
 
@@ -34,9 +38,9 @@ describe('createConnectionPool', () => {
       made.push(testConnection(9 - made.length));
       return Promise.resolve(made.at(-1)!);
     });
-    for (let i = 0; i < 20; i++) await pool.take();
+    for (let i = 0; i < 20; i++) await pool.getLeastBusyConnection();
     expect(made).toHaveLength(4);
-    expect(await pool.take()).toBe(made[3]);
+    expect(await pool.getLeastBusyConnection()).toBe(made[3]);
   });
 
   it('continues with its existing connection if the server refuses another', async () => {
@@ -45,7 +49,7 @@ describe('createConnectionPool', () => {
     const pool = createConnectionPool(() =>
       asked++ === 0 ? Promise.resolve(only) : Promise.reject(new Error('too many')),
     );
-    for (let i = 0; i < 10; i++) expect(await pool.take()).toBe(only);
+    for (let i = 0; i < 10; i++) expect(await pool.getLeastBusyConnection()).toBe(only);
     expect(asked).toBe(2);
   });
 
@@ -56,12 +60,12 @@ describe('createConnectionPool', () => {
       made.push(testConnection(9));
       return made.length === 1 ? Promise.resolve(made[0]!) : second.promise;
     });
-    await pool.take();
-    await pool.take();
+    await pool.getLeastBusyConnection();
+    await pool.getLeastBusyConnection();
     const closing = pool.close();
     second.resolve(made[1]!);
     await closing;
     expect(made.map(({ isOpen }) => isOpen)).toEqual([false, false]);
-    await expect(pool.take()).rejects.toMatchObject({ code: 'ENOTCONN' });
+    await expect(pool.getLeastBusyConnection()).rejects.toMatchObject({ code: 'ENOTCONN' });
   });
 });

@@ -16,7 +16,7 @@ const GROW_PAUSE_MS = 30_000;
 /** Connections to one server, opened on demand and replaced when they are lost. */
 export interface ConnectionPool {
   /** Returns the least busy connection. */
-  take(): Promise<SftpConnection>;
+  getLeastBusyConnection(): Promise<SftpConnection>;
   close(): Promise<void>;
 }
 
@@ -54,7 +54,7 @@ export function createConnectionPool(connect: () => Promise<SftpConnection>): Co
   }
 
   return {
-    async take() {
+    async getLeastBusyConnection() {
       if (isClosed) throw systemError('ENOTCONN', 'connect');
       connections = connections.filter(({ isOpen }) => isOpen);
       const leastBusyConnection = connections.reduce<SftpConnection | undefined>(

@@ -178,7 +178,7 @@ describe('an unusual SFTP server', () => {
     const proxy = await TcpProxy.start(server.port);
     const url = server.url().replace(`:${server.port}`, `:${proxy.port}`);
     const connection = await connectSftp(parseSftpAddress(url, ''), { ...LIMITS, closeMs: 100 });
-    proxy.cut('blackhole');
+    proxy.interruptNetwork('blackhole');
     connection.close();
     while (connection.isOpen) await sleep(10);
     await proxy.close();

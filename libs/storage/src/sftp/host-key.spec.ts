@@ -1,5 +1,5 @@
 import { createHmac, randomBytes } from 'node:crypto';
-import { algorithmsForKeyType, knownKeys } from './host-key.ts';
+import { algorithmsForKeyType, findKnownHostKeys } from './host-key.ts';
 
 const ONE = makeKey('ssh-ed25519', 1);
 const OTHER = makeKey('ssh-rsa', 2);
@@ -27,42 +27,44 @@ describe('knownKeys', () => {
       line('other.example.com', OTHER),
       line('Backup.example.com,10.0.0.1', ONE),
     ].join('\n');
-    expect(knownKeys(text, 'backup.EXAMPLE.com', 22)).toEqual({ trusted: [ONE], revoked: [] });
-    expect(knownKeys(text, '10.0.0.1', 22).trusted).toEqual([ONE]);
-    expect(knownKeys(line('*.example.com', ONE), 'a.example.com', 22).trusted).toEqual([ONE]);
-    expect(knownKeys(line('10.0.0.?', ONE), '10.0.0.12', 22).trusted).toEqual([]);
-    expect(knownKeys(line('backupXexample.com', ONE), 'backup.example.com', 22).trusted).toEqual([]);
+    expect(findKnownHostKeys(text, 'backup.EXAMPLE.com', 22)).toEqual({ trusted: [ONE], revoked: [] });
+    expect(findKnownHostKeys(text, '10.0.0.1', 22).trusted).toEqual([ONE]);
+    expect(findKnownHostKeys(line('*.example.com', ONE), 'a.example.com', 22).trusted).toEqual([ONE]);
+    expect(findKnownHostKeys(line('10.0.0.?', ONE), '10.0.0.12', 22).trusted).toEqual([]);
+    expect(findKnownHostKeys(line('backupXexample.com', ONE), 'backup.example.com', 22).trusted).toEqual([]);
   });
 
   it('honours negated patterns', () => {
     const text = line('*.example.com,!bad.example.com', ONE);
-    expect(knownKeys(text, 'good.example.com', 22).trusted).toEqual([ONE]);
-    expect(knownKeys(text, 'bad.example.com', 22).trusted).toEqual([]);
+    expect(findKnownHostKeys(text, 'good.example.com', 22).trusted).toEqual([ONE]);
+    expect(findKnownHostKeys(text, 'bad.example.com', 22).trusted).toEqual([]);
   });
 
   it('finds hashed names', () => {
     const text = [line(hashed('else.example.com'), OTHER), line(hashed('b.example.com'), ONE)].join('\n');
-    expect(knownKeys(text, 'b.example.com', 22).trusted).toEqual([ONE]);
-    expect(knownKeys(line(hashed('[b.example.com]:2222'), ONE), 'b.example.com', 2222).trusted).toEqual([
-      ONE,
-    ]);
-    expect(knownKeys(line(hashed('[b.example.com]:2222'), ONE), 'b.example.com', 22).trusted).toEqual([]);
+    expect(findKnownHostKeys(text, 'b.example.com', 22).trusted).toEqual([ONE]);
+    expect(
+      findKnownHostKeys(line(hashed('[b.example.com]:2222'), ONE), 'b.example.com', 2222).trusted,
+    ).toEqual([ONE]);
+    expect(findKnownHostKeys(line(hashed('[b.example.com]:2222'), ONE), 'b.example.com', 22).trusted).toEqual(
+      [],
+    );
   });
 
   it('prefers the keys for a non-default port and falls back to those without a port', () => {
     const plain = line('h', OTHER);
-    expect(knownKeys(`${plain}\n${line('[h]:2222', ONE)}`, 'h', 2222).trusted).toEqual([ONE]);
-    expect(knownKeys(plain, 'h', 2222).trusted).toEqual([OTHER]);
-    expect(knownKeys(line('[h]:2222', ONE), 'h', 22).trusted).toEqual([]);
+    expect(findKnownHostKeys(`${plain}\n${line('[h]:2222', ONE)}`, 'h', 2222).trusted).toEqual([ONE]);
+    expect(findKnownHostKeys(plain, 'h', 2222).trusted).toEqual([OTHER]);
+    expect(findKnownHostKeys(line('[h]:2222', ONE), 'h', 22).trusted).toEqual([]);
   });
 
   it('returns revoked keys separately and ignores certificate authorities', () => {
     const text = [line('h', ONE), line('*', ONE, '@revoked '), line('h', OTHER, '@cert-authority ')];
-    expect(knownKeys(text.join('\n'), 'h', 22)).toEqual({ trusted: [ONE], revoked: [ONE] });
+    expect(findKnownHostKeys(text.join('\n'), 'h', 22)).toEqual({ trusted: [ONE], revoked: [ONE] });
   });
 
   it('ignores malformed lines', () => {
-    expect(knownKeys('h\nh ssh-rsa\n@revoked\n|1|x h key\n\0', 'h', 22)).toEqual({
+    expect(findKnownHostKeys('h\nh ssh-rsa\n@revoked\n|1|x h key\n\0', 'h', 22)).toEqual({
       trusted: [],
       revoked: [],
     });

@@ -11,7 +11,7 @@ interface HostCheck {
   /** The host key algorithms to request, based on the known keys, or undefined for any. */
   readonly algorithms: string[] | undefined;
   /** Returns the error for an untrusted key, or undefined if the key is trusted. */
-  refusal(key: Buffer): StorageError | undefined;
+  findHostKeyError(key: Buffer): StorageError | undefined;
 }
 
 /**
@@ -34,16 +34,16 @@ export async function createHostKeyCheck(address: SftpAddress): Promise<HostChec
   const knownKeyLists: KnownKeys[] = [];
   for (const file of files) {
     const text = await readKnownHosts(file, address.knownHosts !== undefined);
-    knownKeyLists.push(knownKeys(text, address.host, address.port));
+    knownKeyLists.push(findKnownHostKeys(text, address.host, address.port));
     // ssh lists an alias without the port.
-    if (hostKeyAlias !== undefined) knownKeyLists.push(knownKeys(text, hostKeyAlias, 22));
+    if (hostKeyAlias !== undefined) knownKeyLists.push(findKnownHostKeys(text, hostKeyAlias, 22));
   }
   const trustedKeys = knownKeyLists.flatMap((each) => each.trusted);
   const revokedKeys = knownKeyLists.flatMap((each) => each.revoked);
   const algorithms = [...new Set(trustedKeys.flatMap((key) => algorithmsForKeyType(readKeyType(key))))];
   return {
     algorithms: algorithms.length === 0 ? undefined : algorithms,
-    refusal(key) {
+    findHostKeyError(key) {
       if (revokedKeys.some((each) => each.equals(key)))
         return untrustedHostError(
           address,
@@ -69,7 +69,7 @@ export async function createHostKeyCheck(address: SftpAddress): Promise<HostChec
 function createPinnedHostCheck(address: SftpAddress, fingerprint: string): HostCheck {
   return {
     algorithms: undefined,
-    refusal: (key) =>
+    findHostKeyError: (key) =>
       formatFingerprint(key) === fingerprint
         ? undefined
         : untrustedHostError(
@@ -107,7 +107,7 @@ interface KnownKeys {
 }
 
 /** Like ssh, this prefers keys listed with the port and falls back to keys listed without one. */
-export function knownKeys(text: string, host: string, port: number): KnownKeys {
+export function findKnownHostKeys(text: string, host: string, port: number): KnownKeys {
   const keysWithoutPort = findKeysByHostName(text, host.toLowerCase());
   if (port === 22) return keysWithoutPort;
   const { trusted, revoked } = findKeysByHostName(text, `[${host.toLowerCase()}]:${port}`);

@@ -17,7 +17,7 @@ export async function openSftp(
   const address = await resolveSftpAddress(url, getLocalUserName());
   const pool = createConnectionPool(() => connectSftp(address, limits));
   try {
-    const root = await resolveRoot(address.path, await pool.take());
+    const root = await resolveRoot(address.path, await pool.getLeastBusyConnection());
     const storage = await openLocal(root, options, createSftpDisk(pool, limits), address.url);
     return {
       ...storage,

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   describeWith,
-  freePorts,
+  reserveFreePorts,
   mountSmallDisk,
   needs,
   requireSshd,
@@ -146,7 +146,7 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
     });
 
     it('prefers the user and port of the address', async () => {
-      writeConfig(`Host *\n  User another\n  Port ${(await freePorts(1))[0]!}\n`);
+      writeConfig(`Host *\n  User another\n  Port ${(await reserveFreePorts(1))[0]!}\n`);
       expect(await (await open(server.url('place'))).stat('nothing')).toBeUndefined();
     });
 
@@ -163,7 +163,7 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
       async (line, expectedMessage) => {
         writeConfig(`${line}\n`);
         await open(server.url('place'));
-        const closed = address({ ...trusting(), ...signing() }, { port: (await freePorts(1))[0]! });
+        const closed = address({ ...trusting(), ...signing() }, { port: (await reserveFreePorts(1))[0]! });
         await expectRefusal(closed, 'storage.unreachable', expectedMessage);
       },
     );
@@ -208,7 +208,7 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
 
   it('reports an unreachable server, an unknown user, a missing folder, a file and missing permissions', async () => {
     const given = { ...trusting(), ...signing() };
-    const [unused] = await freePorts(1);
+    const [unused] = await reserveFreePorts(1);
     const unreachableAddress = address({ ...signing(), fingerprint: server.fingerprint }, { port: unused! });
     await expectRefusal(unreachableAddress, 'storage.unreachable', 'it refuses connections');
     await expectRefusal(
@@ -270,7 +270,7 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
     const url = address({ ...signing(), fingerprint: server.fingerprint }, { port: proxy.port });
     const far = await openSftp(url, {}, { ...DEFAULT_LIMITS, keepAliveMs: 200 });
     opened.push(far);
-    proxy.slow({ bytesPerSecond: 1_000_000 });
+    proxy.setLinkSpeed({ bytesPerSecond: 1_000_000 });
     expect(await far.put('slowly', randomBytes(1_000_000))).toBe('created');
     await proxy.close();
   });
@@ -294,7 +294,7 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
 
     it('during a put, even repeatedly, stores the complete object', async () => {
       for (const after of [1000, 500_000, 1_990_000, 2_020_000]) {
-        proxy.resetAfter(after);
+        proxy.resetAfterBytes(after);
         const name = `cut/${after}`;
         const putting = patient.put(name, bytes);
         expect(await putting).toBe('created');
@@ -306,12 +306,12 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
 
     it('during a get or a listing returns the complete result', async () => {
       await direct.put('got', bytes);
-      proxy.resetAfter(1_000_000);
+      proxy.resetAfterBytes(1_000_000);
       expect((await patient.get('got')).equals(bytes)).toBe(true);
       expect(retried).toEqual(['get storage.unreachable']);
       const all: string[] = [];
       for await (const { name } of direct.list('')) all.push(name);
-      proxy.resetAfter(200);
+      proxy.resetAfterBytes(200);
       const seen: string[] = [];
       for await (const { name } of patient.list('')) seen.push(name);
       expect(seen).toEqual(all);
@@ -320,7 +320,7 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
     it('loses none of many concurrent puts over several connections', async () => {
       const names = Array.from({ length: 24 }, (_, at) => `crowd/${at}`);
       const part = bytes.subarray(0, 300_000);
-      proxy.resetAfter(3_000_000);
+      proxy.resetAfterBytes(3_000_000);
       expect(new Set(await Promise.all(names.map((name) => patient.put(name, part))))).toEqual(
         new Set(['created']),
       );
@@ -331,10 +331,10 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
       // This fake clock advances on each reading, so there is always time for a second attempt.
       let time = 0;
       const impatient = withRetry(opened.at(-1)!, { giveUpAfterMs: 500, clock: () => (time += 200) });
-      proxy.resetAfter(1_000_000);
+      proxy.resetAfterBytes(1_000_000);
       const putting = impatient.put('never', bytes);
       // Cut the connection while the data is being sent.
-      proxy.cut('refuse');
+      proxy.interruptNetwork('refuse');
       await expect(putting).rejects.toMatchObject({
         code: 'storage.unreachable',
         message: expect.stringContaining('(Tried ') as unknown,

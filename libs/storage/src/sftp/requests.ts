@@ -1,6 +1,6 @@
 import { type Stats } from 'node:fs';
 import { type Stats as SftpStats } from 'ssh2';
-import { systemCode, systemError } from '../local/system-error.ts';
+import { getSystemErrorCode, systemError } from '../local/system-error.ts';
 import { type SftpConnection } from './sftp-connection.ts';
 
 /** Sends one request on the raw SFTP handle, and turns its SFTP status into a system error. */
@@ -31,7 +31,7 @@ export async function runOperation<T>(
 
 /** Converts an SFTP error into a system error. A generic failure status becomes EREMOTEIO. */
 export function toSystemError(error: unknown, syscallName: string): unknown {
-  if (systemCode(error) !== undefined) return error;
+  if (getSystemErrorCode(error) !== undefined) return error;
   const code = statusToSystemCode(error);
   if (code !== undefined) return systemError(code, syscallName, error);
   if (isServerStatusError(error)) return systemError('EREMOTEIO', syscallName, error);

@@ -163,7 +163,7 @@ async function openChannel(
   onConnectionLost: (code: string) => void,
 ): Promise<SFTPWrapper> {
   const hostKeyCheck = await createHostKeyCheck(address);
-  const authHandler = await listAuthMethods(address);
+  const authMethods = await listAuthMethods(address);
   let hostKeyError: StorageError | undefined;
   let agentError: Error | undefined;
   let connectTimer: NodeJS.Timeout | undefined;
@@ -178,13 +178,13 @@ async function openChannel(
     const connectPromise = client.connect({
       sock: socket,
       username: address.user,
-      authHandler,
+      authHandler: authMethods,
       readyTimeout: 0,
       keepaliveInterval: limits.keepAliveMs,
       keepaliveCountMax: KEEP_ALIVES,
       ...(hostKeyCheck.algorithms && { algorithms: { serverHostKey: hostKeyCheck.algorithms as never } }),
       hostVerifier: (key: Buffer) => {
-        hostKeyError = hostKeyCheck.refusal(key);
+        hostKeyError = hostKeyCheck.findHostKeyError(key);
         return hostKeyError === undefined;
       },
     });

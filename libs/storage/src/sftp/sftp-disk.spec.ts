@@ -66,7 +66,7 @@ describe('a link that is denied', () => {
       if (call !== 'link') return undefined;
       return ++asked === 1 || !links ? PERMISSION_DENIED : undefined;
     });
-    const pool = { take: () => Promise.resolve(connection) } as unknown as ConnectionPool;
+    const pool = { getLeastBusyConnection: () => Promise.resolve(connection) } as unknown as ConnectionPool;
     return createSftpDisk(pool).link('/srv/.tmp/a', '/srv/a');
   };
 

@@ -3,7 +3,7 @@ import { type Stats } from 'node:fs';
 import { type FileEntryWithStats, type Stats as SftpStats } from 'ssh2';
 import { type Disk } from '../local/disk.ts';
 import { newTemporaryPath } from '../local/temporary-file.ts';
-import { systemCode, systemError } from '../local/system-error.ts';
+import { getSystemErrorCode, systemError } from '../local/system-error.ts';
 import { type ConnectionPool } from './connection-pool.ts';
 import { type SftpConnection, type SftpLimits, DEFAULT_LIMITS } from './sftp-connection.ts';
 import {
@@ -32,7 +32,7 @@ export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = 
   let renameBehaviour: 'safe' | 'unknown' | 'overwrites' = 'unknown';
 
   const withConnection = async <T>(work: (connection: SftpConnection) => Promise<T>): Promise<T> =>
-    work(await pool.take());
+    work(await pool.getLeastBusyConnection());
 
   /**
    * Finds the likely cause of a generic failure.
@@ -45,7 +45,7 @@ export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = 
     call: string,
     targetPath: string,
   ): Promise<unknown> {
-    const code = statusToSystemCode(error) ?? systemCode(error);
+    const code = statusToSystemCode(error) ?? getSystemErrorCode(error);
     // "Permission denied" may also mean that the name is taken, because some servers have a separate
     // overwrite permission.
     if (code !== undefined && code !== 'EACCES') return toSystemError(error, call);
@@ -138,13 +138,13 @@ export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = 
           if (isUnsupported(error)) return renameInsteadOfHardLink(connection, existing, path);
           const diagnosis = await diagnoseFailure(connection, error, 'link', path);
           const lacksHardLinkSupport =
-            systemCode(diagnosis) === 'EACCES' && !(await supportsLinks(connection, existing));
+            getSystemErrorCode(diagnosis) === 'EACCES' && !(await supportsLinks(connection, existing));
           throw lacksHardLinkSupport ? systemError('EPERM', 'link', error) : diagnosis;
         }
       }),
 
     unlink: async (path) => {
-      await runOperation(await pool.take(), 'unlink', (client) => client.delete(path));
+      await runOperation(await pool.getLeastBusyConnection(), 'unlink', (client) => client.delete(path));
     },
 
     makeFolder: (path, mode) =>
@@ -157,7 +157,7 @@ export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = 
       }),
 
     removeFolder: async (path) => {
-      await runOperation(await pool.take(), 'rmdir', (client) => client.rmdir(path));
+      await runOperation(await pool.getLeastBusyConnection(), 'rmdir', (client) => client.rmdir(path));
     },
 
     // SFTP cannot flush folders, so durability after a power failure depends on the server.
@@ -202,10 +202,10 @@ async function readFolder(
   const folderEntries: { name: string; stats: Stats }[] = [];
   try {
     // Request the next batch while the current one is processed.
-    let [entriesNow, entriesNext] = [requestNextEntries(), requestNextEntries()];
+    let [currentBatchPromise, nextBatchPromise] = [requestNextEntries(), requestNextEntries()];
     for (let seenCount = 0; ;) {
-      const entries = await entriesNow;
-      [entriesNow, entriesNext] = [entriesNext, requestNextEntries()];
+      const entries = await currentBatchPromise;
+      [currentBatchPromise, nextBatchPromise] = [nextBatchPromise, requestNextEntries()];
       if (entries.length === 0) return folderEntries;
       seenCount += entries.length;
       if (seenCount > maxNames) throw tooManyNamesError(path, maxNames);

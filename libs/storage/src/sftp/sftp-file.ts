@@ -49,21 +49,21 @@ export function createSftpFile(
   /** Resolves when all writes sent so far are acknowledged. */
   let pendingWrite: Promise<unknown> = Promise.resolve();
 
-  /** Resolves when all pieces are sent. The returned `arrived` resolves when they are acknowledged. */
+  /** Resolves when all pieces are sent. The returned `acknowledgements` resolves when they are acknowledged. */
   async function sendPieces(
     bytes: Buffer,
     writePiece: (offset: number, size: number) => Promise<unknown>,
-  ): Promise<{ readonly arrived: Promise<unknown> }> {
+  ): Promise<{ readonly acknowledgements: Promise<unknown> }> {
     const pendingWrites: Promise<unknown>[] = [];
     for (let offset = 0; offset < bytes.length; offset += WRITE_PIECE) {
       // Wait for the oldest pending piece, because responses arrive in the order of the requests.
       if (pendingWrites.length >= MAX_PENDING_WRITES)
         await pendingWrites[pendingWrites.length - MAX_PENDING_WRITES];
-      const piece = writePiece(offset, Math.min(WRITE_PIECE, bytes.length - offset));
-      piece.catch(() => undefined);
-      pendingWrites.push(piece);
+      const pieceWritePromise = writePiece(offset, Math.min(WRITE_PIECE, bytes.length - offset));
+      pieceWritePromise.catch(() => undefined);
+      pendingWrites.push(pieceWritePromise);
     }
-    return { arrived: Promise.all(pendingWrites) };
+    return { acknowledgements: Promise.all(pendingWrites) };
   }
 
   const file = {
@@ -76,12 +76,12 @@ export function createSftpFile(
       const start = position;
       try {
         await pendingWrite;
-        const { arrived } = await sendPieces(bytes, (offset, size) =>
+        const { acknowledgements } = await sendPieces(bytes, (offset, size) =>
           connection.request('write', (sftp, done) =>
             sftp.write(handle, bytes, offset, size, start + offset, done),
           ),
         );
-        pendingWrite = arrived;
+        pendingWrite = acknowledgements;
       } catch (error) {
         throw await toWriteError(error);
       }
@@ -94,39 +94,39 @@ export function createSftpFile(
       buffer,
       offset = 0,
       length,
-      position: from,
+      position: filePosition,
     }: {
       buffer: Buffer;
       offset?: number;
       length: number;
       position: number;
     }) {
-      let end = length;
+      let totalBytesRead = length;
       try {
         const pieceOffsets = Array.from(
           { length: Math.ceil(length / READ_PIECE) },
           (_, piece) => piece * READ_PIECE,
         );
-        await forEachConcurrently(pieceOffsets, { atOnce: MAX_PENDING_WRITES }, async (at) => {
-          const size = Math.min(READ_PIECE, length - at);
+        await forEachConcurrently(pieceOffsets, { atOnce: MAX_PENDING_WRITES }, async (pieceOffset) => {
+          const size = Math.min(READ_PIECE, length - pieceOffset);
           for (let bytesDone = 0; bytesDone < size;) {
-            const count = await readOnce(
+            const bytesRead = await readOnce(
               buffer,
-              offset + at + bytesDone,
+              offset + pieceOffset + bytesDone,
               size - bytesDone,
-              from + at + bytesDone,
+              filePosition + pieceOffset + bytesDone,
             );
-            if (count === 0) {
-              end = Math.min(end, at + bytesDone);
+            if (bytesRead === 0) {
+              totalBytesRead = Math.min(totalBytesRead, pieceOffset + bytesDone);
               return;
             }
-            bytesDone += count;
+            bytesDone += bytesRead;
           }
         });
       } catch (error) {
         throw toSystemError(error, 'read');
       }
-      return { bytesRead: end, buffer };
+      return { bytesRead: totalBytesRead, buffer };
     },
 
     /** Does not wait for the response. The following `sync` does, which saves a round trip. */
@@ -193,12 +193,12 @@ export function createSftpFile(
     filePosition: number,
   ): Promise<number> {
     try {
-      const count = await connection.request<number>('read', (sftp, done) =>
+      const bytesRead = await connection.request<number>('read', (sftp, done) =>
         sftp.read(handle, buffer, bufferOffset, size, filePosition, done),
       );
       // Fail if the server returned more bytes than requested, because they would have overwritten other parts of the buffer.
-      if (count > size) throw systemError('EIO', 'read');
-      return count;
+      if (bytesRead > size) throw systemError('EIO', 'read');
+      return bytesRead;
     } catch (error) {
       if (isEndOfFile(error)) return 0;
       throw error;

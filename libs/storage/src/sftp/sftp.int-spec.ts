@@ -28,7 +28,7 @@ await describeWith(requireSshd(), 'on OpenSSH,', (program) => {
       return Promise.resolve({
         address: { url },
         open: () => openStorage(url),
-        modeOf: (object) => Promise.resolve(statSync(path.join(folder, object)).mode),
+        readPermissionBits: (object) => Promise.resolve(statSync(path.join(folder, object)).mode),
         // The server may still be writing data from a client that was killed.
         remove: () => rm(folder, { recursive: true, force: true, maxRetries: 10 }),
         // Each client costs several sshd processes.

@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { type CertificateFiles } from '../etcd/certificates.ts';
-import { freePorts } from '../free-ports.ts';
+import { reserveFreePorts } from '../free-ports.ts';
 import { ServerProcess } from '../server-process.ts';
 
 /** Azurite's built-in account. Its key is the same everywhere and is not a secret. */
@@ -29,7 +29,7 @@ export class AzuriteServer extends ServerProcess {
    * everything but the signature.
    */
   static async start(program: string, tls?: CertificateFiles): Promise<AzuriteServer> {
-    const port = (await freePorts(1))[0]!;
+    const port = (await reserveFreePorts(1))[0]!;
     const origin = `http${tls === undefined ? '' : 's'}://127.0.0.1:${port}`;
     const server = new AzuriteServer(origin);
     await server.launch(
@@ -54,13 +54,13 @@ export class AzuriteServer extends ServerProcess {
 
   async makeContainer(name: string): Promise<void> {
     const headers = { 'x-ms-date': new Date().toUTCString(), 'x-ms-version': '2024-11-04' };
-    const signed = [
+    const stringToSign = [
       `PUT${'\n'.repeat(12)}x-ms-date:${headers['x-ms-date']}`,
       `x-ms-version:${headers['x-ms-version']}`,
       `/${ACCOUNT}/${ACCOUNT}/${name}`,
       'restype:container',
     ].join('\n');
-    const signature = createHmac('sha256', Buffer.from(KEY, 'base64')).update(signed).digest('base64');
+    const signature = createHmac('sha256', Buffer.from(KEY, 'base64')).update(stringToSign).digest('base64');
     const { status } = await fetch(`${this.endpoint}/${name}?restype=container`, {
       method: 'PUT',
       headers: { ...headers, authorization: `SharedKey ${ACCOUNT}:${signature}` },

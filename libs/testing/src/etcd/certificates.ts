@@ -41,7 +41,7 @@ export async function makeCertificates(folder: string): Promise<Certificates> {
     cert: path.join(folder, `${name}.crt`),
     key: path.join(folder, `${name}.key`),
   });
-  const clients = new Map<string, Promise<CertificateFiles>>();
+  const clientCertificates = new Map<string, Promise<CertificateFiles>>();
   return {
     ca: getFiles('ca').cert,
     server: getFiles('server'),
@@ -53,28 +53,29 @@ export async function makeCertificates(folder: string): Promise<Certificates> {
     },
     client: (name) => {
       const files =
-        clients.get(name) ?? loadAuthority(folder, 'ca').sign(`client-${name}`, name, LOCAL_ALT_NAMES);
-      clients.set(name, files);
+        clientCertificates.get(name) ??
+        loadAuthority(folder, 'ca').issueCertificate(`client-${name}`, name, LOCAL_ALT_NAMES);
+      clientCertificates.set(name, files);
       return files;
     },
   };
 }
 
 async function generateCertificates(folder: string): Promise<void> {
-  const trusted = await makeAuthority(folder, 'ca');
-  const stranger = await makeAuthority(folder, 'stranger-ca');
-  await trusted.sign('server', 'etcd', LOCAL_ALT_NAMES);
-  await trusted.sign('wrong-host', 'etcd', 'DNS:another-host.example,IP:192.0.2.1');
-  await stranger.sign('stranger-server', 'etcd', LOCAL_ALT_NAMES);
-  await stranger.sign('stranger-client', 'root', LOCAL_ALT_NAMES);
+  const trustedCa = await makeAuthority(folder, 'ca');
+  const untrustedCa = await makeAuthority(folder, 'stranger-ca');
+  await trustedCa.issueCertificate('server', 'etcd', LOCAL_ALT_NAMES);
+  await trustedCa.issueCertificate('wrong-host', 'etcd', 'DNS:another-host.example,IP:192.0.2.1');
+  await untrustedCa.issueCertificate('stranger-server', 'etcd', LOCAL_ALT_NAMES);
+  await untrustedCa.issueCertificate('stranger-client', 'root', LOCAL_ALT_NAMES);
 }
 
 interface Authority {
-  sign(file: string, commonName: string, altNames: string): Promise<CertificateFiles>;
+  issueCertificate(file: string, commonName: string, altNames: string): Promise<CertificateFiles>;
 }
 
 async function makeAuthority(folder: string, name: string): Promise<Authority> {
-  const key = await makeKey(folder, name);
+  const key = await writePrivateKeyFile(folder, name);
   const subject = ['-subj', `/CN=${name}`, '-days', '30'];
   await run('openssl', ['req', '-x509', '-new', '-key', key, ...subject, '-out', `${folder}/${name}.crt`]);
   return loadAuthority(folder, name);
@@ -83,17 +84,17 @@ async function makeAuthority(folder: string, name: string): Promise<Authority> {
 /** Loads a CA that already exists in the folder. */
 function loadAuthority(folder: string, name: string): Authority {
   return {
-    sign: async (file, commonName, altNames) => {
-      const files = { cert: path.join(folder, `${file}.crt`), key: await makeKey(folder, file) };
+    issueCertificate: async (file, commonName, altNames) => {
+      const files = { cert: path.join(folder, `${file}.crt`), key: await writePrivateKeyFile(folder, file) };
       const request = path.join(folder, `${file}.csr`);
-      const extensions = path.join(folder, `${file}.ext`);
+      const extensionsFile = path.join(folder, `${file}.ext`);
       await writeFile(
-        extensions,
+        extensionsFile,
         `subjectAltName=${altNames}\nextendedKeyUsage=serverAuth,clientAuth\nkeyUsage=digitalSignature\n`,
       );
       await run('openssl', ['req', '-new', '-key', files.key, '-subj', `/CN=${commonName}`, '-out', request]);
       await run('openssl', [
-        ...['x509', '-req', '-in', request, '-days', '30', '-extfile', extensions],
+        ...['x509', '-req', '-in', request, '-days', '30', '-extfile', extensionsFile],
         ...['-CA', `${folder}/${name}.crt`, '-CAkey', `${folder}/${name}.key`],
         ...['-set_serial', String(Date.now()), '-out', files.cert],
       ]);
@@ -103,7 +104,7 @@ function loadAuthority(folder: string, name: string): Authority {
 }
 
 /** Writes a key in the format of `openssl ecparam`, but ten times faster. */
-async function makeKey(folder: string, name: string): Promise<string> {
+async function writePrivateKeyFile(folder: string, name: string): Promise<string> {
   const file = path.join(folder, `${name}.key`);
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   await writeFile(file, privateKey.export({ type: 'sec1', format: 'pem' }), { mode: 0o600 });

@@ -120,13 +120,15 @@ export class EtcdClient {
 
   /** Returns the revision of the write. */
   async put(key: Bytes, value: Bytes, lease = 0n): Promise<bigint> {
-    const { header } = await this.etcd3.kv.put(putRequest({ key, value, lease }));
+    const { header } = await this.etcd3.kv.put(buildPutRequest({ key, value, lease }));
     return BigInt(header.revision);
   }
 
   /** Returns the revision of the write and the number of deleted keys. */
   async delete(key: Bytes, rangeEnd?: Bytes): Promise<{ revision: bigint; deleted: number }> {
-    const { header, deleted } = await this.etcd3.kv.deleteRange(deleteRequest({ delete: key, rangeEnd }));
+    const { header, deleted } = await this.etcd3.kv.deleteRange(
+      buildDeleteRequest({ delete: key, rangeEnd }),
+    );
     return { revision: BigInt(header.revision), deleted: Number(deleted) };
   }
 
@@ -135,12 +137,12 @@ export class EtcdClient {
    * repeated.
    */
   async txn(operations: readonly WriteOperation[]): Promise<bigint> {
-    const success = operations.map((operation) =>
+    const requestOps = operations.map((operation) =>
       'delete' in operation
-        ? { request_delete_range: deleteRequest(operation) }
-        : { request_put: putRequest(operation) },
+        ? { request_delete_range: buildDeleteRequest(operation) }
+        : { request_put: buildPutRequest(operation) },
     );
-    return BigInt((await this.etcd3.kv.txn({ success })).header.revision);
+    return BigInt((await this.etcd3.kv.txn({ success: requestOps })).header.revision);
   }
 
   async range(key: Bytes, query: RangeQuery = {}): Promise<RangeResult> {
@@ -217,11 +219,11 @@ export class EtcdClient {
   }
 }
 
-function putRequest({ key, value, lease = 0n }: PutOperation): IPutRequest {
+function buildPutRequest({ key, value, lease = 0n }: PutOperation): IPutRequest {
   return { key: toBuffer(key), value: toBuffer(value), lease: lease.toString() };
 }
 
-function deleteRequest({ delete: key, rangeEnd }: DeleteOperation): IDeleteRangeRequest {
+function buildDeleteRequest({ delete: key, rangeEnd }: DeleteOperation): IDeleteRangeRequest {
   return { key: toBuffer(key), range_end: rangeEnd === undefined ? undefined : toBuffer(rangeEnd) };
 }
 

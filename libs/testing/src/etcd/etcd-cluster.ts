@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { pollUntil } from '@etcd-kloset/timing';
 import { DISK_TMPDIR } from '../disk-tmpdir.ts';
-import { freePorts } from '../free-ports.ts';
+import { reserveFreePorts } from '../free-ports.ts';
 import { type Reaper, startReaper } from '../reaper.ts';
 import { run, type RunResult } from '../run.ts';
 import { type EtcdTools, type EtcdVersion, requireEtcd } from '../tools/require-tools.ts';
@@ -66,7 +66,7 @@ export class EtcdCluster {
   readonly members: EtcdMember[] = [];
   /** Set only if TLS is enabled. */
   readonly certificates: Certificates | undefined;
-  /** The client certificate that {@link etcdctl} and {@link client} present. Its CN is `root`. */
+  /** The client certificate that {@link etcdctl} and {@link createClient} present. Its CN is `root`. */
   readonly clientCertificate: CertificateFiles | undefined;
   readonly #options: EtcdClusterOptions;
   readonly #reaper: Reaper;
@@ -132,9 +132,9 @@ export class EtcdCluster {
   }
 
   /** A client of one member that is closed together with the cluster. */
-  async client(member = 0, options: ClientOptions = {}): Promise<EtcdClient> {
+  async createClient(member = 0, options: ClientOptions = {}): Promise<EtcdClient> {
     const client = new EtcdClient(this.members[member]!.address, {
-      credentials: await this.#credentials(),
+      credentials: await this.#readTlsCredentials(),
       user: this.#resolveUser(options.user),
     });
     this.#clients.push(client);
@@ -145,8 +145,8 @@ export class EtcdCluster {
    * Returns the leader's index in `members`, waiting for an election if necessary. Returns undefined if no
    * leader is elected in time.
    */
-  async leader(): Promise<number | undefined> {
-    const clients = await Promise.all(this.members.map((_, index) => this.client(index)));
+  async waitForLeaderIndex(): Promise<number | undefined> {
+    const clients = await Promise.all(this.members.map((_, index) => this.createClient(index)));
     const findLeader = async (): Promise<number | undefined> => {
       for (const [index, member] of this.members.entries()) {
         if (!member.running) continue;
@@ -165,7 +165,7 @@ export class EtcdCluster {
       member: 0,
     });
     this.members.push(learner);
-    await learner.start({ until: 'serving', extraFlags: this.#initialCluster('existing') });
+    await learner.start({ until: 'serving', extraFlags: this.#buildInitialClusterFlags('existing') });
     await this.#waitForMemberNames();
     return learner;
   }
@@ -175,14 +175,14 @@ export class EtcdCluster {
     for (const client of this.#clients.splice(0)) client.close();
     await Promise.all(this.members.map((member) => member.kill()));
     await rm(this.folder, { recursive: true, force: true });
-    this.#reaper.dismiss();
+    this.#reaper.cancelCleanup();
   }
 
   async #bootstrap(): Promise<void> {
     const { members = 1, learners = 0, auth = false } = this.#options;
     for (let index = 1; index <= members; index++)
       this.members.push(await this.#newMember(`member-${index}`));
-    const extraFlags = this.#initialCluster('new');
+    const extraFlags = this.#buildInitialClusterFlags('new');
     await Promise.all(this.members.map((member) => member.start({ until: 'healthy', extraFlags })));
     if (members > 1) await this.#waitForMemberNames();
     for (let learner = 0; learner < learners; learner++) await this.addLearner();
@@ -193,17 +193,19 @@ export class EtcdCluster {
 
   /** Waits until every member has published its name, which happens after it starts serving clients. */
   async #waitForMemberNames(): Promise<void> {
-    const list = () => this.etcdctl(['member', 'list'], { member: 0 });
-    await pollUntil(async () => !(await list()).stdout.includes(', unstarted, '), { intervalMs: POLL_MS });
+    const listMembers = () => this.etcdctl(['member', 'list'], { member: 0 });
+    await pollUntil(async () => !(await listMembers()).stdout.includes(', unstarted, '), {
+      intervalMs: POLL_MS,
+    });
   }
 
   async #newMember(name: string): Promise<EtcdMember> {
-    const [client, peer, metrics] = await freePorts(3);
+    const [clientPort, peerPort, metricsPort] = await reserveFreePorts(3);
     return new EtcdMember({
       name,
       program: this.tools.etcd,
       folder: this.folder,
-      ports: { client: client!, peer: peer!, metrics: metrics! },
+      ports: { client: clientPort!, peer: peerPort!, metrics: metricsPort! },
       scheme: this.#options.tls === undefined ? 'http' : 'https',
       flags: [
         ...this.#tlsFlags(),
@@ -220,7 +222,7 @@ export class EtcdCluster {
     });
   }
 
-  #initialCluster(state: 'new' | 'existing'): string[] {
+  #buildInitialClusterFlags(state: 'new' | 'existing'): string[] {
     const peers = this.members.map((member) => `${member.name}=${member.peerUrl}`).join(',');
     return ['--initial-cluster', peers, '--initial-cluster-state', state];
   }
@@ -228,23 +230,23 @@ export class EtcdCluster {
   #tlsFlags(): string[] {
     if (this.certificates === undefined) return [];
     const { serverCertificate = 'server', tls } = this.#options;
-    const shown =
+    const serverCertificateFiles =
       serverCertificate === 'stranger'
         ? this.certificates.stranger.server
         : this.certificates[serverCertificate];
     return [
-      ...['--cert-file', shown.cert, '--key-file', shown.key],
+      ...['--cert-file', serverCertificateFiles.cert, '--key-file', serverCertificateFiles.key],
       ...(tls === 'mutual' ? ['--client-cert-auth', '--trusted-ca-file', this.certificates.ca] : []),
     ];
   }
 
-  async #credentials(): Promise<EtcdClientOptions['credentials']> {
+  async #readTlsCredentials(): Promise<EtcdClientOptions['credentials']> {
     if (this.certificates === undefined) return undefined;
-    const own = this.clientCertificate;
+    const clientCertificate = this.clientCertificate;
     return {
       rootCertificate: await readFile(this.certificates.ca),
-      privateKey: own && (await readFile(own.key)),
-      certChain: own && (await readFile(own.cert)),
+      privateKey: clientCertificate && (await readFile(clientCertificate.key)),
+      certChain: clientCertificate && (await readFile(clientCertificate.cert)),
     };
   }
 

@@ -64,12 +64,12 @@ export class EtcdMember extends ServerProcess {
   }
 
   async waitUntil(readiness: Readiness): Promise<void> {
-    await this.pollUntil(() => this.#hasReached(readiness));
+    await this.waitUntilReadyOrKill(() => this.#hasReached(readiness));
   }
 
   /** Sends SIGTERM and waits for the member to exit. Its data is kept. */
   override async stop(): Promise<void> {
-    await this.end('SIGTERM');
+    await this.signalAndWaitForExit('SIGTERM');
   }
 
   /** Removes the data directory. The member must be stopped. */
@@ -97,14 +97,14 @@ export class EtcdMember extends ServerProcess {
       case 'serving':
         return canConnect(this.#layout.ports.client);
       case 'healthy':
-        return this.#answersHealth();
+        return this.#isHealthyAndListening();
     }
   }
 
-  async #answersHealth(): Promise<boolean> {
-    const { metrics } = this.#layout.ports;
+  async #isHealthyAndListening(): Promise<boolean> {
+    const { metrics: metricsPort } = this.#layout.ports;
     try {
-      const url = `http://127.0.0.1:${metrics}/health?exclude=NOSPACE&exclude=CORRUPT`;
+      const url = `http://127.0.0.1:${metricsPort}/health?exclude=NOSPACE&exclude=CORRUPT`;
       const response = await fetch(url, { signal: AbortSignal.timeout(5000) });
       const { health } = (await response.json()) as { health: unknown };
       return health === 'true' && (await canConnect(this.#layout.ports.client));

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { DISK_TMPDIR } from '../disk-tmpdir.ts';
-import { freePorts } from '../free-ports.ts';
+import { reserveFreePorts } from '../free-ports.ts';
 import { type Reaper, startReaper } from '../reaper.ts';
 import { run } from '../run.ts';
 import { type EtcdTools } from '../tools/require-tools.ts';
@@ -32,14 +32,14 @@ export class RestoredEtcd {
     flags: readonly string[] = [],
     serverFlags: readonly string[] = [],
   ): Promise<RestoredEtcd> {
-    return RestoredEtcd.from(
+    return RestoredEtcd.restoreAndStart(
       tools,
       async ({ name, peerUrl, dataDir }) => {
-        const where = ['--name', name, '--data-dir', dataDir, '--initial-advertise-peer-urls', peerUrl];
+        const memberFlags = ['--name', name, '--data-dir', dataDir, '--initial-advertise-peer-urls', peerUrl];
         const program = tools.etcdutl ?? tools.etcdctl;
         await run(
           program,
-          ['snapshot', 'restore', file, ...where, '--initial-cluster', `${name}=${peerUrl}`, ...flags],
+          ['snapshot', 'restore', file, ...memberFlags, '--initial-cluster', `${name}=${peerUrl}`, ...flags],
           {
             env: { ...process.env, ETCDCTL_API: '3' },
           },
@@ -50,7 +50,7 @@ export class RestoredEtcd {
   }
 
   /** Calls `restore` to create a data directory for the given member, and starts etcd on it. */
-  static async from(
+  static async restoreAndStart(
     tools: EtcdTools,
     restore: (member: { name: string; peerUrl: string; dataDir: string }) => Promise<void>,
     serverFlags: readonly string[] = [],
@@ -58,12 +58,12 @@ export class RestoredEtcd {
     const folder = await mkdtemp(path.join(DISK_TMPDIR, 'etcd-kloset-restored-'));
     const reaper = startReaper(folder);
     try {
-      const [client, peer, metrics] = (await freePorts(3)) as [number, number, number];
+      const [clientPort, peerPort, metricsPort] = (await reserveFreePorts(3)) as [number, number, number];
       const member = new EtcdMember({
         name: 'restored',
         program: tools.etcd,
         folder,
-        ports: { client, peer, metrics },
+        ports: { client: clientPort, peer: peerPort, metrics: metricsPort },
         scheme: 'http',
         flags: ['--unsafe-no-fsync', '--logger=zap', ...serverFlags],
         reaper,
@@ -74,7 +74,7 @@ export class RestoredEtcd {
       return new RestoredEtcd(member, connection, folder, reaper);
     } catch (error) {
       await rm(folder, { recursive: true, force: true });
-      reaper.dismiss();
+      reaper.cancelCleanup();
       throw error;
     }
   }
@@ -83,6 +83,6 @@ export class RestoredEtcd {
     this.client.close();
     await this.member.stop();
     await rm(this.#folder, { recursive: true, force: true });
-    this.#reaper.dismiss();
+    this.#reaper.cancelCleanup();
   }
 }

@@ -25,10 +25,10 @@ export class DelayLine {
   readonly #to: Socket;
   readonly #queue: { readonly bytes: Buffer; readonly due: number; readonly roundTrip: number }[] = [];
   readonly #roundTrips: RoundTripCounter;
-  #size = 0;
-  #nextFree = 0;
+  #queuedBytes = 0;
+  #linkFreeAtMs = 0;
   #timer: NodeJS.Timeout | undefined;
-  #held = false;
+  #isPaused = false;
   #ended = false;
 
   /** @param speed Called for every chunk, so the settings can change at any time. */
@@ -39,51 +39,52 @@ export class DelayLine {
     from.on('data', (bytes: Buffer) => {
       const { delayMs, bytesPerSecond } = speed();
       const now = performance.now();
-      const begins = Math.max(now, this.#nextFree);
-      this.#nextFree = bytesPerSecond === undefined ? now : begins + (bytes.length / bytesPerSecond) * 1000;
+      const sendStartMs = Math.max(now, this.#linkFreeAtMs);
+      this.#linkFreeAtMs =
+        bytesPerSecond === undefined ? now : sendStartMs + (bytes.length / bytesPerSecond) * 1000;
       this.#queue.push({
         bytes,
-        due: Math.max(now, this.#nextFree) + delayMs,
+        due: Math.max(now, this.#linkFreeAtMs) + delayMs,
         roundTrip: roundTrips.onEnter(),
       });
-      this.#size += bytes.length;
-      if (this.#size > MAX_BYTES_IN_FLIGHT) from.pause();
-      this.#pump();
+      this.#queuedBytes += bytes.length;
+      if (this.#queuedBytes > MAX_BYTES_IN_FLIGHT) from.pause();
+      this.#forwardDueBytes();
     });
     from.on('end', () => {
       this.#ended = true;
-      this.#pump();
+      this.#forwardDueBytes();
     });
-    to.on('drain', () => this.#pump());
+    to.on('drain', () => this.#forwardDueBytes());
     from.on('close', () => clearTimeout(this.#timer));
   }
 
-  /** Stops forwarding until `release` is called. */
-  hold(): void {
-    this.#held = true;
+  /** Stops forwarding until `resume` is called. */
+  pause(): void {
+    this.#isPaused = true;
     this.#from.pause();
   }
 
-  release(): void {
-    this.#held = false;
+  resume(): void {
+    this.#isPaused = false;
     this.#from.resume();
-    this.#pump();
+    this.#forwardDueBytes();
   }
 
-  #pump(): void {
+  #forwardDueBytes(): void {
     clearTimeout(this.#timer);
-    if (this.#held || this.#to.destroyed) return;
+    if (this.#isPaused || this.#to.destroyed) return;
     while (this.#queue.length > 0 && !this.#to.writableNeedDrain) {
-      const wait = this.#queue[0]!.due - performance.now();
-      if (wait > 0) {
-        this.#timer = setTimeout(() => this.#pump(), wait);
+      const waitMs = this.#queue[0]!.due - performance.now();
+      if (waitMs > 0) {
+        this.#timer = setTimeout(() => this.#forwardDueBytes(), waitMs);
         return;
       }
       const { bytes, roundTrip } = this.#queue.shift()!;
-      this.#size -= bytes.length;
+      this.#queuedBytes -= bytes.length;
       this.#roundTrips.onLeave(roundTrip);
       this.#to.write(bytes);
-      if (this.#size <= MAX_BYTES_IN_FLIGHT / 2) this.#from.resume();
+      if (this.#queuedBytes <= MAX_BYTES_IN_FLIGHT / 2) this.#from.resume();
     }
     if (this.#ended && this.#queue.length === 0) this.#to.end();
   }

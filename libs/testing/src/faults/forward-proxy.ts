@@ -69,14 +69,14 @@ export class ForwardProxy {
       headers,
       agent: false,
     });
-    let received: IncomingMessage | undefined;
+    let upstreamResponse: IncomingMessage | undefined;
     upstream.on('response', (answer) => {
-      received = answer;
+      upstreamResponse = answer;
       answer.pipe(response.writeHead(answer.statusCode!, answer.headers));
     });
     // MinIO breaks the connection after a complete 412 response, which a real proxy still delivers.
     request.pipe(upstream).on('error', () => {
-      if (received?.complete !== true) response.destroy();
+      if (upstreamResponse?.complete !== true) response.destroy();
     });
   }
 
@@ -85,11 +85,11 @@ export class ForwardProxy {
     if (!this.#isAuthorized(request))
       return void socket.end('HTTP/1.1 407 Proxy Authentication Required\r\n\r\n');
     this.targets.push(request.url!);
-    const refuse = (): void => void socket.end('HTTP/1.1 502 Bad Gateway\r\n\r\n');
+    const sendBadGateway = (): void => void socket.end('HTTP/1.1 502 Bad Gateway\r\n\r\n');
     const upstream = connect(Number(request.url!.split(':').at(-1)), '127.0.0.1', () => {
-      upstream.off('error', refuse);
+      upstream.off('error', sendBadGateway);
       socket.write('HTTP/1.1 200 OK\r\n\r\n');
       pipeline(socket, upstream, socket, () => undefined);
-    }).on('error', refuse);
+    }).on('error', sendBadGateway);
   }
 }

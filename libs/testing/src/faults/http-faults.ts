@@ -7,7 +7,7 @@ import {
   type Server,
   type ServerResponse,
 } from 'node:http';
-import { freePorts } from '../free-ports.ts';
+import { reserveFreePorts } from '../free-ports.ts';
 
 /** A fault to inject into one request. */
 export type HttpFault =
@@ -65,7 +65,7 @@ export class HttpFaults {
 
   /** @param target such as `http://127.0.0.1:9000` */
   static async start(target: string): Promise<HttpFaults> {
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const faults = new HttpFaults(port!, new URL(target));
     faults.#server.listen(faults.port, '127.0.0.1');
     await once(faults.#server, 'listening');
@@ -92,21 +92,21 @@ export class HttpFaults {
         answer.writeHead(fault.status, { 'content-type': 'application/xml' }).end(fault.body);
         return;
       }
-      const theirs = await this.#forwardToTarget(incoming);
+      const upstreamResponse = await this.#forwardToTarget(incoming);
       if (fault?.kind === 'lose-answer') {
         answer.destroy();
-        theirs.destroy();
+        upstreamResponse.destroy();
         return;
       }
-      answer.writeHead(theirs.statusCode ?? 502, theirs.headers);
-      let left = fault?.kind === 'truncate' ? fault.after : Number.POSITIVE_INFINITY;
-      for await (const bytes of theirs as AsyncIterable<Buffer>) {
+      answer.writeHead(upstreamResponse.statusCode ?? 502, upstreamResponse.headers);
+      let bytesUntilTruncation = fault?.kind === 'truncate' ? fault.after : Number.POSITIVE_INFINITY;
+      for await (const bytes of upstreamResponse as AsyncIterable<Buffer>) {
         if (fault?.kind === 'wrong-bytes') for (let at = 0; at < bytes.length; at += 1) bytes[at]! ^= 1;
-        answer.write(bytes.subarray(0, left));
-        left -= bytes.length;
-        if (left <= 0) break;
+        answer.write(bytes.subarray(0, bytesUntilTruncation));
+        bytesUntilTruncation -= bytes.length;
+        if (bytesUntilTruncation <= 0) break;
       }
-      if (left <= 0) answer.destroy();
+      if (bytesUntilTruncation <= 0) answer.destroy();
       else answer.end();
     } catch {
       // If either side disconnects, the other side must notice.
@@ -115,7 +115,7 @@ export class HttpFaults {
   }
 
   async #forwardToTarget(incoming: IncomingMessage): Promise<IncomingMessage> {
-    const asking = request({
+    const upstreamRequest = request({
       host: this.#target.hostname,
       port: this.#target.port,
       method: incoming.method,
@@ -124,11 +124,11 @@ export class HttpFaults {
       agent: false,
     });
     // Errors can also occur after the response, when nothing is listening for them.
-    asking.on('error', () => undefined);
-    asking.on('response', (theirs) => theirs.on('error', () => undefined));
-    const answered = once(asking, 'response');
-    incoming.pipe(asking);
-    const [theirs] = (await answered) as [IncomingMessage];
+    upstreamRequest.on('error', () => undefined);
+    upstreamRequest.on('response', (upstreamResponse) => upstreamResponse.on('error', () => undefined));
+    const responsePromise = once(upstreamRequest, 'response');
+    incoming.pipe(upstreamRequest);
+    const [theirs] = (await responsePromise) as [IncomingMessage];
     return theirs;
   }
 }

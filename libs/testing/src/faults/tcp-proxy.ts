@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { freePorts } from '../free-ports.ts';
+import { reserveFreePorts } from '../free-ports.ts';
 import { DelayLine, type LinkSpeed } from './delay-line.ts';
 
 /**
@@ -26,9 +26,9 @@ export class TcpProxy {
   #cut: Cut | undefined;
   #roundTrips = 0;
   #speed: LinkSpeed = { delayMs: 0, bytesPerSecond: undefined };
-  /** The bytes left until `resetAfter` takes effect, and the interruption that follows. */
-  #left: number | undefined;
-  #then: Cut | undefined;
+  /** The bytes left until `resetAfterBytes` takes effect, and the interruption that follows. */
+  #bytesUntilReset: number | undefined;
+  #cutAfterReset: Cut | undefined;
 
   private constructor(port: number, targets: readonly number[]) {
     this.port = port;
@@ -37,7 +37,7 @@ export class TcpProxy {
 
   /** With several target ports, it balances new connections over them round-robin. */
   static async start(...targets: number[]): Promise<TcpProxy> {
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const proxy = new TcpProxy(port!, targets);
     await proxy.#listen();
     return proxy;
@@ -57,14 +57,14 @@ export class TcpProxy {
   }
 
   /** @param speed Applies to each direction, so a delay of 25 ms adds 50 ms to a round trip. */
-  slow(speed: Partial<LinkSpeed>): void {
+  setLinkSpeed(speed: Partial<LinkSpeed>): void {
     this.#speed = { ...this.#speed, ...speed };
   }
 
-  cut(how: Cut): void {
+  interruptNetwork(how: Cut): void {
     this.#cut = how;
-    if (how === 'blackhole') for (const line of this.#delayLines()) line.hold();
-    else this.reset();
+    if (how === 'blackhole') for (const line of this.#delayLines()) line.pause();
+    else this.resetConnections();
     if (how === 'refuse') {
       this.#server?.close();
       this.#server = undefined;
@@ -73,28 +73,28 @@ export class TcpProxy {
 
   /**
    * Resets all connections after this many more bytes, counting both directions.
-   * @param then How the network is interrupted afterwards. By default, new connections work.
+   * @param cutAfterReset How the network is interrupted afterwards. By default, new connections work.
    */
-  resetAfter(bytes: number, then?: Cut): void {
-    this.#left = bytes;
-    this.#then = then;
+  resetAfterBytes(bytes: number, cutAfterReset?: Cut): void {
+    this.#bytesUntilReset = bytes;
+    this.#cutAfterReset = cutAfterReset;
   }
 
   /** Ends the interruption. New connections work again, and stalled connections continue. */
   async heal(): Promise<void> {
     this.#cut = undefined;
-    this.#left = undefined;
-    for (const line of this.#delayLines()) line.release();
+    this.#bytesUntilReset = undefined;
+    for (const line of this.#delayLines()) line.resume();
     if (this.#server === undefined) await this.#listen();
   }
 
   /** Resets all connections. */
-  reset(): void {
-    for (const { sockets } of this.#pairs) for (const socket of sockets) reset(socket);
+  resetConnections(): void {
+    for (const { sockets } of this.#pairs) for (const socket of sockets) resetSocket(socket);
   }
 
   async close(): Promise<void> {
-    this.reset();
+    this.resetConnections();
     const server = this.#server;
     this.#server = undefined;
     if (server === undefined) return;
@@ -119,32 +119,32 @@ export class TcpProxy {
       client.resetAndDestroy();
       return;
     }
-    const server = connect({
+    const upstreamSocket = connect({
       port: this.#targets[this.#accepted++ % this.#targets.length]!,
       host: '127.0.0.1',
       noDelay: true,
       allowHalfOpen: true,
     });
-    const speed = (): LinkSpeed => this.#speed;
+    const getLinkSpeed = (): LinkSpeed => this.#speed;
     /** The latest round trip in which the server received data on this connection. */
-    let asked = 0;
+    let lastRequestRoundTrip = 0;
     const pair: Pair = {
-      sockets: [client, server],
+      sockets: [client, upstreamSocket],
       lines: [
-        new DelayLine(client, server, speed, {
+        new DelayLine(client, upstreamSocket, getLinkSpeed, {
           onEnter: () => this.#roundTrips + 1,
-          onLeave: (roundTrip) => (asked = Math.max(asked, roundTrip)),
+          onLeave: (roundTrip) => (lastRequestRoundTrip = Math.max(lastRequestRoundTrip, roundTrip)),
         }),
-        new DelayLine(server, client, speed, {
-          onEnter: () => asked,
+        new DelayLine(upstreamSocket, client, getLinkSpeed, {
+          onEnter: () => lastRequestRoundTrip,
           onLeave: (roundTrip) => (this.#roundTrips = Math.max(this.#roundTrips, roundTrip)),
         }),
       ],
     };
     this.#pairs.add(pair);
     for (const [from, to] of [
-      [client, server],
-      [server, client],
+      [client, upstreamSocket],
+      [upstreamSocket, client],
     ] as const) {
       from.on('data', (bytes: Buffer) => this.#countTowardsReset(bytes.length));
       from.on('error', () => undefined);
@@ -153,16 +153,16 @@ export class TcpProxy {
         this.#pairs.delete(pair);
       });
     }
-    if (this.#cut === 'blackhole') for (const line of pair.lines) line.hold();
+    if (this.#cut === 'blackhole') for (const line of pair.lines) line.pause();
   }
 
   #countTowardsReset(bytes: number): void {
-    if (this.#left === undefined) return;
-    this.#left -= bytes;
-    if (this.#left > 0) return;
-    this.#left = undefined;
-    if (this.#then === undefined) this.reset();
-    else this.cut(this.#then);
+    if (this.#bytesUntilReset === undefined) return;
+    this.#bytesUntilReset -= bytes;
+    if (this.#bytesUntilReset > 0) return;
+    this.#bytesUntilReset = undefined;
+    if (this.#cutAfterReset === undefined) this.resetConnections();
+    else this.interruptNetwork(this.#cutAfterReset);
   }
 }
 
@@ -170,7 +170,7 @@ export class TcpProxy {
  * A socket that is shutting down cannot be reset: libuv refuses, Node keeps the handle, and the process never
  * exits.
  */
-function reset(socket: Socket): void {
+function resetSocket(socket: Socket): void {
   if (socket.writableEnded) socket.destroy();
   else socket.resetAndDestroy();
 }

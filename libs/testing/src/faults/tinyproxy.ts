@@ -5,7 +5,7 @@ import path from 'node:path';
 import { pipeline } from 'node:stream';
 import { createServer, type Server } from 'node:tls';
 import { type Certificates, makeCertificates } from '../etcd/certificates.ts';
-import { freePorts } from '../free-ports.ts';
+import { reserveFreePorts } from '../free-ports.ts';
 import { ServerProcess } from '../server-process.ts';
 import { ForwardProxy } from './forward-proxy.ts';
 
@@ -34,18 +34,20 @@ export class Tinyproxy extends ServerProcess {
 
   /** Starts the proxy and waits until it listens. `program` is the result of `requireTinyproxy`. */
   static async start(program: string): Promise<Tinyproxy> {
-    const port = (await freePorts(1))[0]!;
+    const port = (await reserveFreePorts(1))[0]!;
     const proxy = new Tinyproxy(port, await ForwardProxy.start());
     proxy.#certificates = await makeCertificates(path.join(proxy.folder, 'tls'));
     const file = path.join(proxy.folder, 'tinyproxy.conf');
-    const upstream = `Upstream http ${proxy.#upstream.host}`;
-    writeFileSync(file, `Listen 127.0.0.1\nPort ${port}\nBasicAuth backup secret\n${upstream}\n`);
-    await proxy.launch(program, ['-d', '-c', file], async () => (await proxy.log()).includes('main loop'));
+    const upstreamDirective = `Upstream http ${proxy.#upstream.host}`;
+    writeFileSync(file, `Listen 127.0.0.1\nPort ${port}\nBasicAuth backup secret\n${upstreamDirective}\n`);
+    await proxy.launch(program, ['-d', '-c', file], async () =>
+      (await proxy.readLogTail()).includes('main loop'),
+    );
     return proxy;
   }
 
   /** Returns the origin under which the proxy reaches an HTTP server on 127.0.0.1. */
-  async publish(origin: string, scheme: 'http' | 'https'): Promise<string> {
+  async exposeLocalServer(origin: string, scheme: 'http' | 'https'): Promise<string> {
     const port = Number(new URL(origin).port);
     if (scheme === 'http') return `http://${HOST}:${port}`;
     const { cert, key } = this.#certificates!.wrongHost;

@@ -31,31 +31,31 @@ export class BulkWriter {
   /** Resolves once the write has started. The caller must await this before the next write. */
   async put(key: string, value: Uint8Array, lease?: bigint): Promise<void> {
     this.#bytes += key.length + value.length;
-    await this.#write(key, () => this.#client.put(key, value, lease));
+    await this.#startWrite(key, () => this.#client.put(key, value, lease));
   }
 
   async delete(key: string): Promise<void> {
     this.#bytes += key.length;
-    await this.#write(key, async () => (await this.#client.delete(key)).revision);
+    await this.#startWrite(key, async () => (await this.#client.delete(key)).revision);
   }
 
   /** Waits for all writes to finish, and returns their highest revision. */
   async drain(): Promise<bigint> {
     await Promise.all(this.#inFlight.values());
-    this.#throwFailure();
+    this.#throwIfFailed();
     return this.#revision;
   }
 
-  async #write(key: string, write: () => Promise<bigint>): Promise<void> {
+  async #startWrite(key: string, write: () => Promise<bigint>): Promise<void> {
     while (this.#inFlight.has(key)) await this.#inFlight.get(key);
     while (this.#inFlight.size >= this.#limit) {
       await new Promise<void>((resolve) => {
         this.#onSlotFree = resolve;
       });
     }
-    this.#throwFailure();
+    this.#throwIfFailed();
     this.#writes++;
-    const written = write()
+    const pendingWrite = write()
       .then(
         (revision) => {
           if (revision > this.#revision) this.#revision = revision;
@@ -68,10 +68,10 @@ export class BulkWriter {
         this.#inFlight.delete(key);
         this.#onSlotFree?.();
       });
-    this.#inFlight.set(key, written);
+    this.#inFlight.set(key, pendingWrite);
   }
 
-  #throwFailure(): void {
+  #throwIfFailed(): void {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 }

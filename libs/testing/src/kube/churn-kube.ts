@@ -39,12 +39,12 @@ export interface ChurnReport {
  */
 export async function churnKubeHour(client: EtcdClient, state: KubeState): Promise<ChurnReport> {
   const writer = new BulkWriter(client);
-  const slices = 3600 / SLICE_SECONDS;
-  for (let slice = 0; slice < slices; slice++) {
-    await churnSlice(client, writer, state, slice, slices);
+  const sliceCount = 3600 / SLICE_SECONDS;
+  for (let slice = 0; slice < sliceCount; slice++) {
+    await simulateTimeSlice(client, writer, state, slice, sliceCount);
     const revision = await writer.drain();
     // Compaction runs in the background, as it does for Kubernetes. Only the last one is awaited.
-    await client.compact(state.lastRevision, slice === slices - 1);
+    await client.compact(state.lastRevision, slice === sliceCount - 1);
     state.lastRevision = revision;
   }
   state.hours++;
@@ -52,38 +52,42 @@ export async function churnKubeHour(client: EtcdClient, state: KubeState): Promi
     hour: state.hours,
     writes: writer.writes,
     bytes: writer.bytes,
-    compactions: slices,
+    compactions: sliceCount,
     revision: state.lastRevision,
   };
 }
 
-async function churnSlice(
+async function simulateTimeSlice(
   client: EtcdClient,
   writer: BulkWriter,
   state: KubeState,
   slice: number,
-  slices: number,
+  sliceCount: number,
 ): Promise<void> {
   const { pick } = state.random;
-  const unwell = [...state.pods.values()].flat().filter((pod) => pod.seed % UNHEALTHY_POD_RATIO === 0);
+  const unhealthyPods = [...state.pods.values()].flat().filter((pod) => pod.seed % UNHEALTHY_POD_RATIO === 0);
   const activities: readonly (readonly [perHour: number, act: () => Promise<void>])[] = [
     [LEADER_RENEWALS, () => updateObject(writer, state, pick(state.leaderLeases))],
-    [POD_UPDATES, () => updateObject(writer, state, pick(unwell))],
+    [POD_UPDATES, () => updateObject(writer, state, pick(unhealthyPods))],
     [RESOURCE_UPDATES, () => updateObject(writer, state, pick(state.customResources))],
     [SECRET_RENEWALS, () => updateObject(writer, state, pick(state.secrets))],
     [ENDPOINT_UPDATES, () => updateObject(writer, state, pick(state.endpointSlices.get(pick(state.apps))!))],
     [ROLLOUTS, () => rollOut(writer, state, pick(state.apps))],
   ];
-  const ticks = SLICE_SECONDS / TICK_SECONDS;
-  for (let tick = 0; tick < ticks; tick++) {
+  const ticksPerSlice = SLICE_SECONDS / TICK_SECONDS;
+  for (let tick = 0; tick < ticksPerSlice; tick++) {
     state.clock += TICK_SECONDS;
     for (const [index, lease] of state.nodeLeases.entries()) {
       if (index % NODE_RENEWAL_TICKS === tick % NODE_RENEWAL_TICKS) await updateObject(writer, state, lease);
     }
     if ((tick * TICK_SECONDS) % 60 === 0) await rotateEvents(client, writer, state);
     for (const [perHour, act] of activities) {
-      const times = shareForStep(perHour * state.scale, slice * ticks + tick, slices * ticks);
-      for (let time = 0; time < times; time++) await act();
+      const runCount = shareForStep(
+        perHour * state.scale,
+        slice * ticksPerSlice + tick,
+        sliceCount * ticksPerSlice,
+      );
+      for (let runIndex = 0; runIndex < runCount; runIndex++) await act();
     }
   }
   for (const node of state.nodes) await updateObject(writer, state, node);
@@ -100,8 +104,8 @@ async function rotateEvents(client: EtcdClient, writer: BulkWriter, state: KubeS
   await client.grantLease(EVENT_TTL_SECONDS, group.lease);
   for (const event of group.events) await putObject(writer, state, event, group.lease);
   state.eventGroups.push(group);
-  const expired = state.eventGroups.shift();
-  if (expired !== undefined) await client.revokeLease(expired.lease);
+  const expiredEventGroup = state.eventGroups.shift();
+  if (expiredEventGroup !== undefined) await client.revokeLease(expiredEventGroup.lease);
 }
 
 async function updateObject(writer: BulkWriter, state: KubeState, object: KubeObject): Promise<void> {
@@ -116,11 +120,11 @@ async function updateObject(writer: BulkWriter, state: KubeState, object: KubeOb
  */
 async function rollOut(writer: BulkWriter, state: KubeState, app: App): Promise<void> {
   const oldPods = state.pods.get(app)!;
-  const sets = state.replicaSets.get(app)!;
+  const replicaSets = state.replicaSets.get(app)!;
   app.revision++;
   const hash = templateHash(app, app.revision);
   const name = `${app.name}-${hash}`;
-  const set = newObject(
+  const newReplicaSet = newObject(
     'replicaSet',
     `/registry/replicasets/${app.namespace}/${name}`,
     app,
@@ -136,12 +140,12 @@ async function rollOut(writer: BulkWriter, state: KubeState, app: App): Promise<
     // Scheduled, pulling, running but not ready, ready.
     for (let step = 0; step < 4; step++) await putObject(writer, state, pod);
     pods.push(pod);
-    await updateObject(writer, state, set);
+    await updateObject(writer, state, newReplicaSet);
     await updateObject(writer, state, state.deployments.get(app)!);
     await writer.delete(oldPods[at]!.key);
     for (const slice of state.endpointSlices.get(app)!) await updateObject(writer, state, slice);
   }
-  await writer.delete(sets[0]!.key);
-  state.replicaSets.set(app, [...sets.slice(1), set]);
+  await writer.delete(replicaSets[0]!.key);
+  state.replicaSets.set(app, [...replicaSets.slice(1), newReplicaSet]);
   state.pods.set(app, pods);
 }

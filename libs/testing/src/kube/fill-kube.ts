@@ -23,11 +23,15 @@ export interface FillKubeOptions {
  * Fills etcd with Kubernetes objects that have realistic keys, sizes and compressibility. Pass the result to
  * {@link churnKubeHour} to simulate activity.
  */
-export async function fillKube(client: EtcdClient, options: FillKubeOptions = {}): Promise<KubeState> {
+export async function fillEtcdWithKubeObjects(
+  client: EtcdClient,
+  options: FillKubeOptions = {},
+): Promise<KubeState> {
   const { targetBytes = BYTES_AT_SCALE_1, seed = 1, encryptSecrets = false } = options;
   const state = createKubeState(seed, options.scale ?? targetBytes / BYTES_AT_SCALE_1, encryptSecrets);
   const writer = new BulkWriter(client);
-  for (const object of shuffled(listObjects(state), state.random)) await putObject(writer, state, object);
+  for (const object of shuffleInPlace(listNonEventObjects(state), state.random))
+    await putObject(writer, state, object);
   for (const { lease, events } of state.eventGroups) {
     await client.grantLease(EVENT_TTL_SECONDS, lease);
     for (const event of events) await putObject(writer, state, event, lease);
@@ -50,7 +54,7 @@ export async function putObject(
 }
 
 /** Lists all objects except events, which are written separately with their leases. */
-export function listObjects(state: KubeState): KubeObject[] {
+export function listNonEventObjects(state: KubeState): KubeObject[] {
   return [
     ...state.nodes,
     ...state.nodeLeases,
@@ -66,10 +70,10 @@ export function listObjects(state: KubeState): KubeObject[] {
 }
 
 /** Shuffles the objects, because in a real cluster the kinds are interleaved across revisions. */
-function shuffled<T>(items: T[], choose: Random): T[] {
+function shuffleInPlace<T>(items: T[], random: Random): T[] {
   for (let at = items.length - 1; at > 0; at--) {
-    const other = choose.between(0, at);
-    [items[at], items[other]] = [items[other]!, items[at]!];
+    const swapIndex = random.between(0, at);
+    [items[at], items[swapIndex]] = [items[swapIndex]!, items[at]!];
   }
   return items;
 }

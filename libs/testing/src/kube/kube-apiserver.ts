@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type Certificates, makeCertificates } from '../etcd/certificates.ts';
-import { freePorts } from '../free-ports.ts';
+import { reserveFreePorts } from '../free-ports.ts';
 import { ServerProcess } from '../server-process.ts';
 import { KubeClient } from './kube-client.ts';
 
@@ -52,7 +52,7 @@ export class KubeApiserver {
     const process = new ServerProcess('kube-apiserver');
     const certificates =
       options.certificates ?? (await makeCertificates(path.join(process.folder, 'certificates')));
-    const [port] = (await freePorts(1)) as [number];
+    const [port] = (await reserveFreePorts(1)) as [number];
     const token = randomBytes(16).toString('hex');
     const client = new KubeClient({
       url: `https://127.0.0.1:${port}`,
@@ -65,8 +65,8 @@ export class KubeApiserver {
         ...['--bind-address=127.0.0.1', '--advertise-address=127.0.0.1', `--secure-port=${port}`],
         ...['--etcd-servers', options.etcd.join(',')],
         ...(options.etcdPrefix === undefined ? [] : ['--etcd-prefix', options.etcdPrefix]),
-        ...(await identityFlags(process.folder, certificates, token)),
-        ...(await encryptionFlags(process.folder, options.encryption)),
+        ...(await writeTokenFileAndGetFlags(process.folder, certificates, token)),
+        ...(await writeEncryptionFileAndGetFlags(process.folder, options.encryption)),
         '--authorization-mode=RBAC',
         '--service-cluster-ip-range=10.96.0.0/16',
         // Kubernetes rejects a loopback address as the endpoint of a Service.
@@ -86,14 +86,14 @@ export class KubeApiserver {
     return server;
   }
 
-  async #startControllers(program: string, { ca, server }: Certificates): Promise<void> {
+  async #startControllers(program: string, { ca, server: serverCertificate }: Certificates): Promise<void> {
     const process = new ServerProcess('kube-controller-manager');
     this.#processes.unshift(process);
     await process.launch(
       program,
       [
         ...['--kubeconfig', this.kubeconfig, '--leader-elect=false', '--secure-port=0'],
-        ...['--service-account-private-key-file', server.key, '--root-ca-file', ca],
+        ...['--service-account-private-key-file', serverCertificate.key, '--root-ca-file', ca],
       ],
       // The controller manager is ready once it has created the default service account.
       () =>
@@ -115,18 +115,30 @@ export class KubeApiserver {
 /**
  * Returns the flags for the server certificate and for a single administrator who authenticates with a token.
  */
-async function identityFlags(
+async function writeTokenFileAndGetFlags(
   folder: string,
-  { server }: Certificates,
+  { server: serverCertificate }: Certificates,
   token: string,
 ): Promise<readonly string[]> {
-  const tokens = path.join(folder, 'tokens.csv');
-  await writeFile(tokens, `${token},admin,admin,system:masters\n`, { mode: 0o600 });
+  const tokenFile = path.join(folder, 'tokens.csv');
+  await writeFile(tokenFile, `${token},admin,admin,system:masters\n`, { mode: 0o600 });
   return [
-    ...['--tls-cert-file', server.cert, '--tls-private-key-file', server.key, '--token-auth-file', tokens],
+    ...[
+      '--tls-cert-file',
+      serverCertificate.cert,
+      '--tls-private-key-file',
+      serverCertificate.key,
+      '--token-auth-file',
+      tokenFile,
+    ],
     // The server also needs a key for signing service account tokens. Any key works.
     ...['--service-account-issuer=https://kubernetes.default.svc'],
-    ...['--service-account-key-file', server.key, '--service-account-signing-key-file', server.key],
+    ...[
+      '--service-account-key-file',
+      serverCertificate.key,
+      '--service-account-signing-key-file',
+      serverCertificate.key,
+    ],
   ];
 }
 
@@ -141,7 +153,7 @@ function buildKubeconfig(server: string, ca: string, token: string): string {
   });
 }
 
-async function encryptionFlags(
+async function writeEncryptionFileAndGetFlags(
   folder: string,
   encryption: KubeEncryption | undefined,
 ): Promise<readonly string[]> {

@@ -72,7 +72,7 @@ export class KubeClient {
   }
 
   get<Answer = ApiObject>(path: string): Promise<Answer> {
-    return this.#call('GET', path);
+    return this.#requestJson('GET', path);
   }
 
   list(path: string): Promise<ApiList> {
@@ -80,16 +80,16 @@ export class KubeClient {
   }
 
   create(path: string, object: object): Promise<ApiObject> {
-    return this.#call('POST', path, object);
+    return this.#requestJson('POST', path, object);
   }
 
   /** Updates the given fields with a merge patch. */
-  change(path: string, fields: object): Promise<ApiObject> {
-    return this.#call('PATCH', path, fields);
+  mergePatch(path: string, fields: object): Promise<ApiObject> {
+    return this.#requestJson('PATCH', path, fields);
   }
 
   delete(path: string): Promise<unknown> {
-    return this.#call('DELETE', path);
+    return this.#requestJson('DELETE', path);
   }
 
   /**
@@ -105,13 +105,13 @@ export class KubeClient {
     }
   }
 
-  async #call<Answer>(method: string, path: string, body?: object): Promise<Answer> {
+  async #requestJson<Answer>(method: string, path: string, body?: object): Promise<Answer> {
     return (await json(await this.#send(method, path, body))) as Answer;
   }
 
   async #send(method: string, path: string, body?: object): Promise<IncomingMessage> {
     const { url, ca, token } = this.#options;
-    const call = request(`${url}${path}`, {
+    const httpRequest = request(`${url}${path}`, {
       method,
       ca,
       headers: {
@@ -120,18 +120,18 @@ export class KubeClient {
         'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
       },
     });
-    call.end(body === undefined ? undefined : JSON.stringify(body));
-    const [response] = (await once(call, 'response')) as [IncomingMessage];
+    httpRequest.end(body === undefined ? undefined : JSON.stringify(body));
+    const [response] = (await once(httpRequest, 'response')) as [IncomingMessage];
     if (response.statusCode! < 300) return response;
     throw toKubeApiError(`${method} ${path}`, { code: response.statusCode, message: await text(response) });
   }
 }
 
 async function* readLines(response: IncomingMessage): AsyncGenerator<string, void> {
-  let rest = '';
+  let partialLine = '';
   for await (const part of response.setEncoding('utf8') as AsyncIterable<string>) {
-    const lines = (rest + part).split('\n');
-    rest = lines.pop()!;
+    const lines = (partialLine + part).split('\n');
+    partialLine = lines.pop()!;
     yield* lines;
   }
 }

@@ -2,7 +2,7 @@ import { EtcdCluster } from '../etcd/etcd-cluster.ts';
 import { describeWith } from '../tools/describe-with.ts';
 import { requireEtcd, requireKubeApiserver } from '../tools/require-tools.ts';
 import { churnKubeHour } from './churn-kube.ts';
-import { fillKube } from './fill-kube.ts';
+import { fillEtcdWithKubeObjects } from './fill-kube.ts';
 import { KubeApiserver } from './kube-apiserver.ts';
 
 await describeWith(
@@ -12,8 +12,8 @@ await describeWith(
     it('can be read by kube-apiserver after an hour of churn', async () => {
       const cluster = await EtcdCluster.start();
       try {
-        const client = await cluster.client();
-        const state = await fillKube(client, { scale: 0.01 });
+        const client = await cluster.createClient();
+        const state = await fillEtcdWithKubeObjects(client, { scale: 0.01 });
         await churnKubeHour(client, state);
         // The API server becomes ready only after it has read every built-in object.
         const kube = await KubeApiserver.start(program, { etcd: cluster.endpoints });

@@ -4,7 +4,7 @@ import { EtcdCluster } from '../etcd/etcd-cluster.ts';
 import { describeWith } from '../tools/describe-with.ts';
 import { requireEtcd } from '../tools/require-tools.ts';
 import { type ChurnReport, churnKubeHour } from './churn-kube.ts';
-import { fillKube } from './fill-kube.ts';
+import { fillEtcdWithKubeObjects } from './fill-kube.ts';
 import { ENCRYPTED_PREFIX } from './render.ts';
 
 const SCALE = 0.008;
@@ -29,12 +29,12 @@ await describeWith(requireEtcd(), 'an etcd filled with Kubernetes-like data', ()
   async function client(): Promise<EtcdClient> {
     const cluster = await EtcdCluster.start();
     clusters.push(cluster);
-    return cluster.client();
+    return cluster.createClient();
   }
 
   async function fill(): Promise<Filled> {
     const etcd = await client();
-    const state = await fillKube(etcd, { scale: SCALE, seed: 5 });
+    const state = await fillEtcdWithKubeObjects(etcd, { scale: SCALE, seed: 5 });
     const filled = state.lastRevision;
     const before = await everything(etcd);
     const report = await churnKubeHour(etcd, state);
@@ -79,7 +79,7 @@ await describeWith(requireEtcd(), 'an etcd filled with Kubernetes-like data', ()
 
   it('encrypts only Secrets when encryption is requested', async () => {
     const etcd = await client();
-    await fillKube(etcd, { scale: 0.002, encryptSecrets: true });
+    await fillEtcdWithKubeObjects(etcd, { scale: 0.002, encryptSecrets: true });
     const encrypted = (await everything(etcd)).filter(({ value }) =>
       value.subarray(0, ENCRYPTED_PREFIX.length).equals(Buffer.from(ENCRYPTED_PREFIX)),
     );

@@ -1,5 +1,5 @@
 import { constants, zstdCompressSync } from 'node:zlib';
-import { listObjects } from './fill-kube.ts';
+import { listNonEventObjects } from './fill-kube.ts';
 import { type Kind, type KubeObject } from './kube-object.ts';
 import { createKubeState } from './kube-state.ts';
 import { ENCRYPTED_PREFIX, encryptAsKubernetes, renderObjectValue } from './render.ts';
@@ -8,7 +8,7 @@ const SCALE = 0.05;
 
 function everything(seed: number, scale = SCALE): { object: KubeObject; value: Buffer }[] {
   const state = createKubeState(seed, scale, false);
-  const objects = [...listObjects(state), ...state.eventGroups.flatMap(({ events }) => events)];
+  const objects = [...listNonEventObjects(state), ...state.eventGroups.flatMap(({ events }) => events)];
   return objects.map((object) => ({ object, value: renderObjectValue(object, state.nodes.length) }));
 }
 

@@ -50,11 +50,11 @@ export interface KubeState {
 
 /** Generates the initial state of a cluster. Scale 1 is about 65,000 objects and a 400 MB database. */
 export function createKubeState(seed: number, scale: number, encryptSecrets: boolean): KubeState {
-  const choose = createRandom(seed);
-  const scaledCount = (atScaleOne: number, least: number): number =>
-    Math.max(least, Math.round(atScaleOne * scale));
+  const random = createRandom(seed);
+  const scaledCount = (atScaleOne: number, minimum: number): number =>
+    Math.max(minimum, Math.round(atScaleOne * scale));
   const start = EPOCH;
-  const apps = Array.from({ length: scaledCount(APPS, 2) }, (_, at) => newApp(at, choose));
+  const apps = Array.from({ length: scaledCount(APPS, 2) }, (_, at) => newApp(at, random));
   const makeObject = (
     kind: Kind,
     key: string,
@@ -63,8 +63,8 @@ export function createKubeState(seed: number, scale: number, encryptSecrets: boo
     app: App,
     revision = 0,
   ): KubeObject => {
-    const created = start - choose.between(3600, 90 * 86_400);
-    const objectSeed = choose.uint32() >>> 1;
+    const created = start - random.between(3600, 90 * 86_400);
+    const objectSeed = random.uint32() >>> 1;
     return {
       kind,
       key,
@@ -79,36 +79,36 @@ export function createKubeState(seed: number, scale: number, encryptSecrets: boo
     };
   };
   const owner = apps[0]!;
-  const nodes = Array.from({ length: scaledCount(NODES, 3) }, (_, at) => `node-${at + 1}`);
-  const leaders = [
+  const nodeNames = Array.from({ length: scaledCount(NODES, 3) }, (_, at) => `node-${at + 1}`);
+  const leaderLeaseNames = [
     'kube-scheduler',
     'kube-controller-manager',
     'cloud-controller-manager',
     'cluster-autoscaler',
   ];
-  const perApp = apps.map((app) => createAppObjects(app, makeObject));
+  const objectsPerApp = apps.map((app) => createAppObjects(app, makeObject));
   const state: KubeState = {
     seed,
     scale,
     encryptSecrets,
-    random: choose,
+    random,
     apps,
-    nodes: nodes.map((name) => makeObject('node', `/registry/minions/${name}`, '', name, owner)),
-    nodeLeases: nodes.map((name) =>
+    nodes: nodeNames.map((name) => makeObject('node', `/registry/minions/${name}`, '', name, owner)),
+    nodeLeases: nodeNames.map((name) =>
       makeObject('nodeLease', `/registry/leases/kube-node-lease/${name}`, 'kube-node-lease', name, owner),
     ),
     leaderLeases: Array.from({ length: scaledCount(LEADERS, 1) }, (_, at) => {
-      const name = `${leaders[at % leaders.length]!}${at < leaders.length ? '' : `-${at}`}`;
+      const name = `${leaderLeaseNames[at % leaderLeaseNames.length]!}${at < leaderLeaseNames.length ? '' : `-${at}`}`;
       return makeObject('leaderLease', `/registry/leases/kube-system/${name}`, 'kube-system', name, owner);
     }),
-    pods: new Map(perApp.map(({ app, pods }) => [app, pods])),
-    replicaSets: new Map(perApp.map(({ app, replicaSets }) => [app, replicaSets])),
-    deployments: new Map(perApp.map(({ app, deployment }) => [app, deployment])),
-    endpointSlices: new Map(perApp.map(({ app, endpointSlices }) => [app, endpointSlices])),
-    customResources: perApp.flatMap(({ customResources }) => customResources),
-    secrets: perApp.flatMap(({ secrets }) => secrets),
+    pods: new Map(objectsPerApp.map(({ app, pods }) => [app, pods])),
+    replicaSets: new Map(objectsPerApp.map(({ app, replicaSets }) => [app, replicaSets])),
+    deployments: new Map(objectsPerApp.map(({ app, deployment }) => [app, deployment])),
+    endpointSlices: new Map(objectsPerApp.map(({ app, endpointSlices }) => [app, endpointSlices])),
+    customResources: objectsPerApp.flatMap(({ customResources }) => customResources),
+    secrets: objectsPerApp.flatMap(({ secrets }) => secrets),
     others: [
-      ...perApp.flatMap(({ others }) => others),
+      ...objectsPerApp.flatMap(({ others }) => others),
       ...Array.from({ length: scaledCount(DEFINITIONS, 2) }, (_, at) => {
         const name = `${PARTS[at % PARTS.length]!}s.${TEAMS[at % TEAMS.length]!}${at}.example.net`;
         const key = `/registry/apiextensions.k8s.io/customresourcedefinitions/${name}`;
@@ -154,13 +154,13 @@ export function newObject(
   return { kind, key, namespace, name, app, revision, seed, created, changes: 0, changedAt: created };
 }
 
-function newApp(index: number, choose: Random): App {
-  const team = choose.pick(TEAMS);
+function newApp(index: number, random: Random): App {
+  const team = random.pick(TEAMS);
   return {
-    namespace: `${team}-${choose.pick(STAGES)}`,
-    name: `${team}-${choose.pick(PARTS)}-${index}`,
-    seed: choose.uint32() >>> 1,
-    replicas: choose.pick([2, 3, 3, 4, 4, 6, 6]),
+    namespace: `${team}-${random.pick(STAGES)}`,
+    name: `${team}-${random.pick(PARTS)}-${index}`,
+    seed: random.uint32() >>> 1,
+    replicas: random.pick([2, 3, 3, 4, 4, 6, 6]),
     revision: OLD_REPLICA_SETS + 1,
   };
 }
@@ -183,12 +183,12 @@ function createAppObjects(app: App, make: Make) {
   ): KubeObject =>
     make(kind, `/registry/${resource}/${app.namespace}/${name}`, app.namespace, name, app, revision);
   const { name } = app;
-  const current = `${name}-${templateHash(app, app.revision)}`;
+  const currentReplicaSetName = `${name}-${templateHash(app, app.revision)}`;
   return {
     app,
     deployment: makeNamespacedObject('deployment', 'deployments', name),
     pods: Array.from({ length: app.replicas }, (_, at) =>
-      makeNamespacedObject('pod', 'pods', `${current}-${podSuffix(app, at)}`),
+      makeNamespacedObject('pod', 'pods', `${currentReplicaSetName}-${podSuffix(app, at)}`),
     ),
     replicaSets: Array.from({ length: OLD_REPLICA_SETS + 1 }, (_, at) =>
       makeNamespacedObject('replicaSet', 'replicasets', `${name}-${templateHash(app, at + 1)}`, at + 1),

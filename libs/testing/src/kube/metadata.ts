@@ -33,7 +33,7 @@ export interface Metadata {
 }
 
 /** metav1.ObjectMeta. */
-export function objectMeta(meta: Metadata): Message {
+export function encodeObjectMeta(meta: Metadata): Message {
   return [
     textField(1, meta.name),
     textField(2, meta.generateName ?? ''),
@@ -45,8 +45,8 @@ export function objectMeta(meta: Metadata): Message {
     textField(8, encodeTime(meta.created)),
     mapField(11, meta.labels ?? {}),
     mapField(12, meta.annotations ?? {}),
-    textField(13, meta.owner && ownerReference(meta.owner)),
-    repeatedField(17, (meta.managed ?? []).map(managedFields)),
+    textField(13, meta.owner && encodeOwnerReference(meta.owner)),
+    repeatedField(17, (meta.managed ?? []).map(encodeManagedFields)),
   ].join('');
 }
 
@@ -60,7 +60,7 @@ export function isoTime(seconds: number): string {
   return `${new Date(seconds * 1000).toISOString().slice(0, 19)}Z`;
 }
 
-function ownerReference(owner: Owner): Message {
+function encodeOwnerReference(owner: Owner): Message {
   return [
     textField(1, owner.kind),
     textField(3, owner.name),
@@ -71,7 +71,7 @@ function ownerReference(owner: Owner): Message {
   ].join('');
 }
 
-function managedFields(entry: ManagedFields): Message {
+function encodeManagedFields(entry: ManagedFields): Message {
   return [
     textField(1, entry.manager),
     textField(2, 'Update'),

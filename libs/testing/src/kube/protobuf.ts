@@ -6,11 +6,11 @@ export type Message = string;
 
 /** A string or a nested message. Nothing is written for `undefined`, as Kubernetes does with empty fields. */
 export function textField(field: number, value: Message | undefined): Message {
-  return value === undefined ? '' : tag(field, 2) + varint(value.length) + value;
+  return value === undefined ? '' : encodeTag(field, 2) + encodeVarint(value.length) + value;
 }
 
 export function varintField(field: number, value: number): Message {
-  return tag(field, 0) + varint(value);
+  return encodeTag(field, 0) + encodeVarint(value);
 }
 
 export function repeatedField(field: number, values: readonly Message[]): Message {
@@ -33,11 +33,11 @@ export function encodeStorageEnvelope(apiVersion: string, kind: string, object: 
   );
 }
 
-function tag(field: number, wireType: number): Message {
-  return varint(field * 8 + wireType);
+function encodeTag(field: number, wireType: number): Message {
+  return encodeVarint(field * 8 + wireType);
 }
 
-function varint(value: number): Message {
+function encodeVarint(value: number): Message {
   let rest = value;
   let bytes = '';
   for (; rest > 127; rest = Math.floor(rest / 128)) bytes += String.fromCharCode((rest % 128) | 128);

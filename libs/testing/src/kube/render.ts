@@ -61,7 +61,7 @@ export const ENCRYPTED_PREFIX = 'k8s:enc:aescbc:v1:key1:';
 export function encryptAsKubernetes(key: string, value: Buffer): Buffer {
   // Kubernetes uses a random IV. This one is derived from the key and value, so that the data is
   // reproducible.
-  const vector = createHash('sha256').update(key).update(value).digest().subarray(0, 16);
-  const cipher = createCipheriv('aes-256-cbc', Buffer.alloc(32, 'kubernetes'), vector);
-  return Buffer.concat([Buffer.from(ENCRYPTED_PREFIX), vector, cipher.update(value), cipher.final()]);
+  const iv = createHash('sha256').update(key).update(value).digest().subarray(0, 16);
+  const cipher = createCipheriv('aes-256-cbc', Buffer.alloc(32, 'kubernetes'), iv);
+  return Buffer.concat([Buffer.from(ENCRYPTED_PREFIX), iv, cipher.update(value), cipher.final()]);
 }

@@ -10,21 +10,21 @@ export function answersPing(port: number, password?: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1');
     let output = '';
-    const end = (answers: boolean): void => {
+    const closeAndResolve = (answers: boolean): void => {
       socket.destroy();
       resolve(answers);
     };
-    socket.setEncoding('utf8').setTimeout(ANSWER_LIMIT_MS, () => end(false));
-    socket.once('error', () => end(false));
-    socket.once('close', () => end(false));
+    socket.setEncoding('utf8').setTimeout(ANSWER_LIMIT_MS, () => closeAndResolve(false));
+    socket.once('error', () => closeAndResolve(false));
+    socket.once('close', () => closeAndResolve(false));
     socket.once('connect', () => {
       if (password !== undefined) socket.write(encodeRedisCommand('AUTH', password));
       socket.write(encodeRedisCommand('PING'));
     });
     socket.on('data', (piece: string) => {
       output += piece;
-      if (output.includes('+PONG\r\n')) end(true);
-      if (output.startsWith('-') || output.includes('\n-')) end(false);
+      if (output.includes('+PONG\r\n')) closeAndResolve(true);
+      if (output.startsWith('-') || output.includes('\n-')) closeAndResolve(false);
     });
   });
 }

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type Certificates } from '../etcd/certificates.ts';
-import { freePorts } from '../free-ports.ts';
+import { reserveFreePorts } from '../free-ports.ts';
 import { ServerProcess } from '../server-process.ts';
 
 export interface RedisSentinelsOptions {
@@ -36,13 +36,16 @@ export class RedisSentinels {
   /** Starts all servers, and waits until a failover is possible. `program` is the result of `requireRedis`. */
   static async start(program: string, options: RedisSentinelsOptions): Promise<RedisSentinels> {
     const { password, sentinelPassword, certificates } = options;
-    const [masterPort, replicaPort, ...sentinelPorts] = await freePorts(5);
+    const [masterPort, replicaPort, ...sentinelPorts] = await reserveFreePorts(5);
     const group = new RedisSentinels(replicaPort!, sentinelPorts, options);
     const launch = (server: ServerProcess, port: number, lines: readonly string[], readyWhen: RegExp) => {
       const file = path.join(server.folder, 'redis.conf');
-      writeFileSync(file, ['bind 127.0.0.1', ...listenOn(port, certificates), ...lines].join('\n'));
+      writeFileSync(
+        file,
+        ['bind 127.0.0.1', ...buildListenConfigLines(port, certificates), ...lines].join('\n'),
+      );
       const args = group.sentinels.includes(server) ? [file, '--sentinel'] : [file];
-      return server.launch(program, args, async () => readyWhen.test(await server.log()));
+      return server.launch(program, args, async () => readyWhen.test(await server.readLogTail()));
     };
     const redis = [`requirepass ${password}`, `masterauth ${password}`, 'appendonly yes', 'appendfsync no'];
     await launch(group.master, masterPort!, [...redis, 'repl-diskless-sync-delay 0'], /Ready to accept/);
@@ -52,7 +55,7 @@ export class RedisSentinels {
       [...redis, `replicaof 127.0.0.1 ${masterPort!}`],
       /sync: Finished with success/,
     );
-    const sentinel = [
+    const sentinelConfigLines = [
       `sentinel monitor ${MASTER_NAME} 127.0.0.1 ${masterPort!} 2`,
       `sentinel auth-pass ${MASTER_NAME} ${password}`,
       `sentinel down-after-milliseconds ${MASTER_NAME} 3000`,
@@ -61,7 +64,9 @@ export class RedisSentinels {
     ];
     const knowsAllOthers = /^(?=[^]*\+slave )(?:[^]*?\+sentinel ){2}/;
     await Promise.all(
-      group.sentinels.map((each, index) => launch(each, sentinelPorts[index]!, sentinel, knowsAllOthers)),
+      group.sentinels.map((each, index) =>
+        launch(each, sentinelPorts[index]!, sentinelConfigLines, knowsAllOthers),
+      ),
     );
     return group;
   }
@@ -71,7 +76,7 @@ export class RedisSentinels {
   }
 }
 
-function listenOn(port: number, certificates: Certificates | undefined): string[] {
+function buildListenConfigLines(port: number, certificates: Certificates | undefined): string[] {
   if (certificates === undefined) return [`port ${port}`];
   const { ca, server } = certificates;
   return [

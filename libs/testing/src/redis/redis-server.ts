@@ -1,4 +1,4 @@
-import { freePorts } from '../free-ports.ts';
+import { reserveFreePorts } from '../free-ports.ts';
 import { ServerProcess } from '../server-process.ts';
 import { answersPing } from './ping.ts';
 
@@ -28,13 +28,13 @@ export class RedisServer extends ServerProcess {
     this.#program = program;
     this.#options = options;
     this.port = port;
-    const login = options.password === undefined ? '' : `:${encodeURIComponent(options.password)}@`;
-    this.url = `redis://${login}127.0.0.1:${port}`;
+    const urlUserInfo = options.password === undefined ? '' : `:${encodeURIComponent(options.password)}@`;
+    this.url = `redis://${urlUserInfo}127.0.0.1:${port}`;
   }
 
   /** Starts the server and waits until it responds. `program` is the result of `requireRedis`. */
   static async start(program: string, options: RedisServerOptions = {}): Promise<RedisServer> {
-    const server = new RedisServer(program, options.port ?? (await freePorts(1))[0]!, options);
+    const server = new RedisServer(program, options.port ?? (await reserveFreePorts(1))[0]!, options);
     await server.restart();
     return server;
   }
@@ -44,7 +44,7 @@ export class RedisServer extends ServerProcess {
    * first.
    */
   async restart(): Promise<void> {
-    await this.end('SIGTERM');
+    await this.signalAndWaitForExit('SIGTERM');
     await this.launch(this.#program, this.#arguments(), () => answersPing(this.port, this.#options.password));
   }
 

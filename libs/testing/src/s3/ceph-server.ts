@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { globSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { freePorts } from '../free-ports.ts';
+import { reserveFreePorts } from '../free-ports.ts';
 import { run } from '../run.ts';
 import { ServerProcess } from '../server-process.ts';
 import { S3Server } from './s3-server.ts';
@@ -12,11 +12,11 @@ export class CephServer extends S3Server {
 
   /** Starts the cluster and waits until the gateway responds. `gateway` is the result of `requireCeph`. */
   static async start(gateway: string): Promise<CephServer> {
-    const [port, monitorPort] = (await freePorts(2)) as [number, number];
+    const [port, monitorPort] = (await reserveFreePorts(2)) as [number, number];
     const server = new CephServer('ceph', port);
     const [monitor, osd] = server.#daemons;
-    const program = (name: string): string => path.join(path.dirname(gateway), name);
-    const [libraries] = globSync(path.join(path.dirname(gateway), '../usr/lib/*-linux-gnu*'));
+    const getProgramPath = (name: string): string => path.join(path.dirname(gateway), name);
+    const [libraryFolder] = globSync(path.join(path.dirname(gateway), '../usr/lib/*-linux-gnu*'));
     const [clusterId, address] = [randomUUID(), `[v2:127.0.0.1:${monitorPort}]`];
     const env = { PATH: process.env['PATH'], CEPH_CONF: path.join(server.folder, 'ceph.conf') };
     const settings = {
@@ -32,9 +32,9 @@ export class CephServer extends S3Server {
       admin_socket: '""',
       log_file: '/dev/stderr',
       mon_cluster_log_to_file: false,
-      plugin_dir: `${libraries!}/ceph`,
-      erasure_code_dir: `${libraries!}/ceph/erasure-code`,
-      osd_class_dir: `${libraries!}/rados-classes`,
+      plugin_dir: `${libraryFolder!}/ceph`,
+      erasure_code_dir: `${libraryFolder!}/ceph/erasure-code`,
+      osd_class_dir: `${libraryFolder!}/rados-classes`,
       mon_data: path.join(monitor.folder, 'data'),
       mon_data_avail_crit: 1,
       osd_data: path.join(osd.folder, 'data'),
@@ -51,20 +51,20 @@ export class CephServer extends S3Server {
     writeFileSync(env.CEPH_CONF, `[global]\n${lines.join('')}`);
     mkdirSync(settings.osd_data);
     const monitorMap = path.join(server.folder, 'monmap');
-    const isStarted = (): Promise<boolean> => Promise.resolve(true);
+    const assumeReady = (): Promise<boolean> => Promise.resolve(true);
     try {
       await run(
-        program('monmaptool'),
+        getProgramPath('monmaptool'),
         ['--create', '--fsid', clusterId, '--addv', 'a', address, monitorMap],
         { env },
       );
-      await run(program('ceph-mon'), ['--id=a', '--mkfs', '--monmap', monitorMap], { env });
-      await monitor.launch(program('ceph-mon'), ['--id=a', '--foreground'], isStarted, { env });
-      await run(program('ceph-osd'), ['--id=0', '--mkfs', '--no-mon-config'], { env });
-      await osd.launch(program('ceph-osd'), ['--id=0', '--foreground'], isStarted, { env });
+      await run(getProgramPath('ceph-mon'), ['--id=a', '--mkfs', '--monmap', monitorMap], { env });
+      await monitor.launch(getProgramPath('ceph-mon'), ['--id=a', '--foreground'], assumeReady, { env });
+      await run(getProgramPath('ceph-osd'), ['--id=0', '--mkfs', '--no-mon-config'], { env });
+      await osd.launch(getProgramPath('ceph-osd'), ['--id=0', '--foreground'], assumeReady, { env });
       const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } = server.credentials;
-      const user = ['--uid=root', '--display-name=root', `--access-key=${id}`, `--secret-key=${secret}`];
-      await run(program('radosgw-admin'), ['user', 'create', ...user], { env });
+      const userFlags = ['--uid=root', '--display-name=root', `--access-key=${id}`, `--secret-key=${secret}`];
+      await run(getProgramPath('radosgw-admin'), ['user', 'create', ...userFlags], { env });
       await server.launch(gateway, ['--foreground'], () => server.isServing(), { env });
     } catch (error) {
       await server.stop();

@@ -1,6 +1,6 @@
 import { createCipheriv, pbkdf2Sync, randomBytes } from 'node:crypto';
 import path from 'node:path';
-import { freePorts } from '../free-ports.ts';
+import { reserveFreePorts } from '../free-ports.ts';
 import { type S3Keys, S3Server } from './s3-server.ts';
 
 const ADMIN_API = '/minio/admin/v3';
@@ -24,7 +24,7 @@ export const S3_PERMISSIONS: readonly string[] = [
 ];
 
 /** Returns an IAM policy that allows everything on every bucket, except these actions. */
-export function allowAllBut(...actions: string[]): object {
+export function buildPolicyAllowingAllExcept(...actions: string[]): object {
   const Resource = 'arn:aws:s3:::*';
   return {
     Version: '2012-10-17',
@@ -43,7 +43,7 @@ export class MinioServer extends S3Server {
    * @param settings further environment variables of the server
    */
   static async start(program: string, settings: Readonly<Record<string, string>> = {}): Promise<MinioServer> {
-    const port = (await freePorts(1))[0]!;
+    const port = (await reserveFreePorts(1))[0]!;
     const server = new MinioServer('minio', port);
     const env = {
       HOME: server.folder,
@@ -57,15 +57,18 @@ export class MinioServer extends S3Server {
     };
     const args = ['server', '--address', `127.0.0.1:${port}`, path.join(server.folder, 'drive')];
     await server.launch(program, args, `${server.endpoint}/minio/health/cluster`, { env });
-    await server.pollUntil(() => server.isServing());
+    await server.waitUntilReadyOrKill(() => server.isServing());
     return server;
   }
 
   /** Adds a user and returns the environment variables for it. Without an IAM `policy`, the user may read and write. */
   async addUser(name: string, policy?: object): Promise<S3Keys> {
     const secretKey = `${name}-secret`;
-    const user = encryptForAdminApi(this.credentials.AWS_SECRET_ACCESS_KEY, { secretKey, status: 'enabled' });
-    await this.request('PUT', `${ADMIN_API}/add-user?accessKey=${name}`, user);
+    const encryptedUserRequest = encryptForAdminApi(this.credentials.AWS_SECRET_ACCESS_KEY, {
+      secretKey,
+      status: 'enabled',
+    });
+    await this.request('PUT', `${ADMIN_API}/add-user?accessKey=${name}`, encryptedUserRequest);
     if (policy !== undefined)
       await this.request('PUT', `${ADMIN_API}/add-canned-policy?name=${name}`, JSON.stringify(policy));
     const query = `policyName=${policy === undefined ? 'readwrite' : name}&userOrGroup=${name}&isGroup=false`;

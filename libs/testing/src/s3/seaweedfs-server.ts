@@ -1,11 +1,11 @@
-import { freePorts } from '../free-ports.ts';
+import { reserveFreePorts } from '../free-ports.ts';
 import { S3Server } from './s3-server.ts';
 
 /** SeaweedFS with its master, volume server, filer and S3 gateway in one process. */
 export class SeaweedfsServer extends S3Server {
   /** Starts the server and waits until it accepts objects. `program` is the result of `requireSeaweedfs`. */
   static async start(program: string): Promise<SeaweedfsServer> {
-    const ports = await freePorts(8);
+    const ports = await reserveFreePorts(8);
     const server = new SeaweedfsServer('seaweedfs', ports[0]!);
     const portFlags = ['s3', 'master', 'volume', 'filer'].flatMap((part, index) => [
       `-${part}.port=${ports[2 * index]!}`,
@@ -28,7 +28,7 @@ export class SeaweedfsServer extends S3Server {
     const env = { ...server.credentials, HOME: server.folder };
     await server.launch(program, args, () => server.isServing(), { env });
     await server.makeBucket('ready');
-    await server.pollUntil(() =>
+    await server.waitUntilReadyOrKill(() =>
       server.request('PUT', '/ready/object', Buffer.alloc(100_000)).then(
         () => true,
         () => false,

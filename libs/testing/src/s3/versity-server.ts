@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { freePorts } from '../free-ports.ts';
+import { reserveFreePorts } from '../free-ports.ts';
 import { run } from '../run.ts';
 import { type S3Keys, S3Server } from './s3-server.ts';
 
@@ -18,20 +18,20 @@ export class VersityServer extends S3Server {
 
   /** Starts the server and waits until it responds. `program` is the result of `requireVersitygw`. */
   static async start(program: string): Promise<VersityServer> {
-    const port = (await freePorts(1))[0]!;
+    const port = (await reserveFreePorts(1))[0]!;
     const server = new VersityServer(program, port);
-    const [users, objects, versions] = ['users', 'objects', 'versions'].map((name) =>
+    const [usersFolder, objectsFolder, versionsFolder] = ['users', 'objects', 'versions'].map((name) =>
       path.join(server.folder, name),
     );
-    for (const folder of [users!, objects!, versions!]) await mkdir(folder);
+    for (const folder of [usersFolder!, objectsFolder!, versionsFolder!]) await mkdir(folder);
     await server.launch(
       program,
       [
-        ...['--port', `127.0.0.1:${port}`, '--health', '/health', '--quiet', '--iam-dir', users!],
+        ...['--port', `127.0.0.1:${port}`, '--health', '/health', '--quiet', '--iam-dir', usersFolder!],
         ...['--access', server.credentials.AWS_ACCESS_KEY_ID],
         ...['--secret', server.credentials.AWS_SECRET_ACCESS_KEY],
         // Object metadata stays in extended attributes, because sidecar files would outlive deleted objects.
-        ...['posix', '--versioning-dir', versions!, objects!],
+        ...['posix', '--versioning-dir', versionsFolder!, objectsFolder!],
       ],
       `${server.endpoint}/health`,
     );
@@ -49,8 +49,8 @@ export class VersityServer extends S3Server {
   }
 
   async #runAdminCommand(args: readonly string[]): Promise<void> {
-    const { AWS_ACCESS_KEY_ID: access, AWS_SECRET_ACCESS_KEY: secret } = this.credentials;
-    const root = ['admin', '--endpoint-url', this.endpoint, '--access', access, '--secret', secret];
-    await run(this.#program, [...root, ...args]);
+    const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secret } = this.credentials;
+    const adminArgs = ['admin', '--endpoint-url', this.endpoint, '--access', accessKeyId, '--secret', secret];
+    await run(this.#program, [...adminArgs, ...args]);
   }
 }

@@ -3,7 +3,7 @@ import { chmodSync, chownSync, cpSync, mkdirSync, readFileSync, writeFileSync } 
 import { connect } from 'node:net';
 import { userInfo } from 'node:os';
 import path from 'node:path';
-import { freePorts } from '../free-ports.ts';
+import { reserveFreePorts } from '../free-ports.ts';
 import { ServerProcess } from '../server-process.ts';
 import { WRAPPERS } from '../tools/recipes.ts';
 
@@ -31,8 +31,8 @@ export class SshServer extends ServerProcess {
 
   /** Starts the server and waits until it responds. `program` is the result of `requireSshd`. */
   static async start(program: string): Promise<SshServer> {
-    const server = new SshServer(program, (await freePorts(1))[0]!);
-    server.#prepare();
+    const server = new SshServer(program, (await reserveFreePorts(1))[0]!);
+    server.#writeKeysAndConfig();
     await server.restart();
     return server;
   }
@@ -48,10 +48,10 @@ export class SshServer extends ServerProcess {
 
   /** The host key fingerprint, as `ssh-keygen -l` prints it. */
   get fingerprint(): string {
-    const printed = execFileSync('ssh-keygen', ['-lf', path.join(this.folder, 'host-key.pub')], {
+    const keygenOutput = execFileSync('ssh-keygen', ['-lf', path.join(this.folder, 'host-key.pub')], {
       encoding: 'utf8',
     });
-    return printed.split(' ')[1]!;
+    return keygenOutput.split(' ')[1]!;
   }
 
   /** Returns the store URL for a folder under `home`, including the identity and known_hosts files. */
@@ -86,18 +86,18 @@ export class SshServer extends ServerProcess {
 
   /** Kills all sessions, but keeps accepting new connections. */
   killSessions(): void {
-    for (const pid of this.sessions()) killIfRunning(pid);
+    for (const pid of this.listSessionPids()) killIfRunning(pid);
   }
 
   /**
    * Lists the processes that serve connections. Each connection has several, and the innermost one survives
    * if only its parent is killed.
    */
-  sessions(): number[] {
+  listSessionPids(): number[] {
     return this.pid === undefined ? [] : listDescendants(this.pid);
   }
 
-  #prepare(): void {
+  #writeKeysAndConfig(): void {
     chmodSync(this.folder, 0o755);
     mkdirSync(this.home);
     for (const key of ['host-key', 'user-key']) {
@@ -109,11 +109,11 @@ export class SshServer extends ServerProcess {
       .slice(0, 2)
       .join(' ');
     writeFileSync(this.knownHostsFile, `[127.0.0.1]:${this.port} ${hostKey}\n`);
-    writeFileSync(path.join(this.folder, 'sshd_config'), this.#configuration());
+    writeFileSync(path.join(this.folder, 'sshd_config'), this.#buildSshdConfig());
     for (const each of [this.home, path.join(this.folder, 'host-key')]) this.#chownToUser(each);
   }
 
-  #configuration(): string {
+  #buildSshdConfig(): string {
     return [
       `Port ${this.port}`,
       'ListenAddress 127.0.0.1',
@@ -166,15 +166,15 @@ function listDescendants(pid: number): number[] {
     // The process has already exited.
     return [];
   }
-  const own = children.split(' ').filter(Boolean).map(Number);
-  return [...own, ...own.flatMap(listDescendants)];
+  const childPids = children.split(' ').filter(Boolean).map(Number);
+  return [...childPids, ...childPids.flatMap(listDescendants)];
 }
 
 /** Copies an unpacked sshd out of root's cache, which other users cannot access, and returns its new path. */
 function copyOutOfCache(program: string, folder: string): string {
-  const wrappers = path.dirname(program);
-  if (path.basename(wrappers) !== WRAPPERS) return program;
-  cpSync(path.dirname(wrappers), folder, { recursive: true, verbatimSymlinks: true });
+  const programFolder = path.dirname(program);
+  if (path.basename(programFolder) !== WRAPPERS) return program;
+  cpSync(path.dirname(programFolder), folder, { recursive: true, verbatimSymlinks: true });
   return path.join(folder, WRAPPERS, path.basename(program));
 }
 

@@ -8,8 +8,8 @@ import path from 'node:path';
  * Returns the folder for downloaded and built tools. It is outside the repository, so that clones share it.
  */
 export function cacheFolder(env: NodeJS.ProcessEnv = process.env): string {
-  const given = env['ETCD_KLOSET_DEV_CACHE'];
-  if (given !== undefined && given !== '') return path.resolve(given);
+  const configuredFolder = env['ETCD_KLOSET_DEV_CACHE'];
+  if (configuredFolder !== undefined && configuredFolder !== '') return path.resolve(configuredFolder);
   const xdg = env['XDG_CACHE_HOME'];
   const base = xdg !== undefined && path.isAbsolute(xdg) ? xdg : path.join(homedir(), '.cache');
   return path.join(base, 'etcd-kloset-dev');
@@ -27,15 +27,15 @@ export async function buildOnce(
 ): Promise<string> {
   const folder = path.join(cache, name);
   if (existsSync(folder)) return folder;
-  const unfinished = path.join(cache, `.unfinished-${name}-${randomUUID()}`);
-  await mkdir(unfinished, { recursive: true });
+  const buildFolder = path.join(cache, `.unfinished-${name}-${randomUUID()}`);
+  await mkdir(buildFolder, { recursive: true });
   try {
-    await build(unfinished);
-    await rename(unfinished, folder).catch((error: unknown) => {
+    await build(buildFolder);
+    await rename(buildFolder, folder).catch((error: unknown) => {
       if (!existsSync(folder)) throw error;
     });
   } finally {
-    await rm(unfinished, { recursive: true, force: true });
+    await rm(buildFolder, { recursive: true, force: true });
   }
   return folder;
 }

@@ -23,52 +23,55 @@ export async function unpackDebianPackages(
   suite: string,
   packages: readonly string[],
 ): Promise<void> {
-  const apt = path.join(folder, '.apt');
-  const env = await privateApt(apt, suite);
+  const aptFolder = path.join(folder, '.apt');
+  const env = await setUpPrivateApt(aptFolder, suite);
   await run('apt-get', ['-q', 'update'], { env });
-  const downloads = path.join(apt, 'downloads');
+  const downloads = path.join(aptFolder, 'downloads');
   await run('apt-get', ['-q', 'download', ...packages], { env, cwd: downloads });
   for (const file of await readdir(downloads)) {
     await run('dpkg-deb', ['-x', path.join(downloads, file), folder]);
   }
-  await rm(apt, { recursive: true });
+  await rm(aptFolder, { recursive: true });
 }
 
 /** Creates a private apt state and configuration, and returns the environment that selects them. */
-async function privateApt(apt: string, suite: string): Promise<NodeJS.ProcessEnv> {
+async function setUpPrivateApt(aptFolder: string, suite: string): Promise<NodeJS.ProcessEnv> {
   const format = ['--format', '$(REPO_URI) $(RELEASE) $(COMPONENT)', 'Created-By: Packages'];
   const { stdout: sources } = await run('apt-get', ['indextargets', ...format]);
-  const [, archive] = MAIN_ARCHIVE.exec(sources) ?? [];
-  if (archive === undefined) {
+  const [, mirrorUrl] = MAIN_ARCHIVE.exec(sources) ?? [];
+  if (mirrorUrl === undefined) {
     throw new ToolUnavailableError('this machine has no Debian archive among its apt sources');
   }
   for (const name of ['lists/partial', 'cache/archives/partial', 'downloads', 'empty']) {
-    await mkdir(path.join(apt, name), { recursive: true });
+    await mkdir(path.join(aptFolder, name), { recursive: true });
   }
-  await writeFile(path.join(apt, 'suite.list'), `deb [signed-by=${KEYRING}] ${archive} ${suite} main\n`);
-  await writeFile(path.join(apt, 'status'), '');
-  await writeFile(path.join(apt, 'apt.conf'), await privateConfiguration(apt));
-  return { ...process.env, APT_CONFIG: path.join(apt, 'apt.conf'), LC_ALL: 'C' };
+  await writeFile(
+    path.join(aptFolder, 'suite.list'),
+    `deb [signed-by=${KEYRING}] ${mirrorUrl} ${suite} main\n`,
+  );
+  await writeFile(path.join(aptFolder, 'status'), '');
+  await writeFile(path.join(aptFolder, 'apt.conf'), await buildPrivateAptConfig(aptFolder));
+  return { ...process.env, APT_CONFIG: path.join(aptFolder, 'apt.conf'), LC_ALL: 'C' };
 }
 
-async function privateConfiguration(apt: string): Promise<string> {
+async function buildPrivateAptConfig(aptFolder: string): Promise<string> {
   const { stdout } = await run('apt-config', ['dump']);
   // Keep the machine's proxies and timeouts, but not its hooks or package preferences.
-  const kept = stdout
+  const inheritedSettings = stdout
     .split('\n')
     .filter((line) => /^Acquire::/.test(line) && !/^Acquire::(IndexTargets|Languages)\b/.test(line));
   return [
-    ...kept,
+    ...inheritedSettings,
     'Acquire::Languages "none";',
     'Dir::Etc::main "/dev/null";',
-    `Dir::Etc::parts "${apt}/empty";`,
+    `Dir::Etc::parts "${aptFolder}/empty";`,
     'Dir::Etc::preferences "/dev/null";',
-    `Dir::Etc::preferencesparts "${apt}/empty";`,
-    `Dir::Etc::sourcelist "${apt}/suite.list";`,
-    `Dir::Etc::sourceparts "${apt}/empty";`,
-    `Dir::State::lists "${apt}/lists";`,
-    `Dir::State::status "${apt}/status";`,
-    `Dir::Cache "${apt}/cache";`,
+    `Dir::Etc::preferencesparts "${aptFolder}/empty";`,
+    `Dir::Etc::sourcelist "${aptFolder}/suite.list";`,
+    `Dir::Etc::sourceparts "${aptFolder}/empty";`,
+    `Dir::State::lists "${aptFolder}/lists";`,
+    `Dir::State::status "${aptFolder}/status";`,
+    `Dir::Cache "${aptFolder}/cache";`,
     // apt's download user cannot access a folder under a home directory.
     'APT::Sandbox::User "root";',
     '',

@@ -24,11 +24,11 @@ export const SKIP_MARKER = '[needs ';
  * a check cannot silently stop running. For a program that can be downloaded, use `describeWith`.
  */
 export function needs(...prerequisites: readonly Prerequisite[]): TestDefiners {
-  const missing = prerequisites.map(check).filter(({ isMet }) => !isMet);
+  const missing = prerequisites.map(checkPrerequisite).filter(({ isMet }) => !isMet);
   if (missing.length === 0) return { it, describe };
   const reason = missing.map(({ description }) => description).join(' and ');
-  const define = (title: string): void => defineUnrunnableTest(title, reason);
-  return { it: define, describe: define };
+  const definePlaceholderTest = (title: string): void => defineUnrunnableTest(title, reason);
+  return { it: definePlaceholderTest, describe: definePlaceholderTest };
 }
 
 /** Defines one test in place of a test or suite that cannot run. It is skipped, or fails under `CI=true`. */
@@ -47,7 +47,7 @@ function findProgram(name: string): string | undefined {
     .find(isExecutable);
 }
 
-function check(prerequisite: Prerequisite): { description: string; isMet: boolean } {
+function checkPrerequisite(prerequisite: Prerequisite): { description: string; isMet: boolean } {
   if (prerequisite === 'root') return { description: 'root', isMet: process.geteuid?.() === 0 };
   if (prerequisite === 'mount') return { description: 'the permission to mount', isMet: canMount() };
   if (!('program' in prerequisite)) return prerequisite;

@@ -2,7 +2,7 @@ import { access, constants } from 'node:fs/promises';
 import path from 'node:path';
 import { run } from '../run.ts';
 import { buildOnce } from './cache-folder.ts';
-import { recipeFor } from './recipes.ts';
+import { createRecipe } from './recipes.ts';
 import { type ToolName, type ToolRow, type ToolSource, TOOLS } from './tool-table.ts';
 import { ToolUnavailableError } from './tool-unavailable.ts';
 
@@ -24,11 +24,11 @@ export async function provideTool(
   name: ToolName,
   log: ProgressLogger = () => undefined,
 ): Promise<ProvidedTool> {
-  const row: ToolRow = TOOLS[name];
+  const toolDefinition: ToolRow = TOOLS[name];
   const failures: unknown[] = [];
-  for (const source of row.sources) {
+  for (const source of toolDefinition.sources) {
     try {
-      const provided = await fromSource(name, row, source, log);
+      const provided = await provideToolFromSource(name, toolDefinition, source, log);
       if (provided === undefined) continue;
       log(`${name}: ${provided.origin}`);
       return provided;
@@ -38,24 +38,28 @@ export async function provideTool(
   }
   const reasons = failures.map((error) => (error instanceof Error ? error.message : String(error)));
   throw new ToolUnavailableError(
-    `${name} is not available on this machine. ${row.howToGetIt}${reasons.map((reason) => `\n  ${reason}`).join('')}`,
+    `${name} is not available on this machine. ${toolDefinition.howToGetIt}${reasons.map((reason) => `\n  ${reason}`).join('')}`,
     new AggregateError(failures),
   );
 }
 
-async function fromSource(
+async function provideToolFromSource(
   name: ToolName,
-  row: ToolRow,
+  toolDefinition: ToolRow,
   source: ToolSource,
   log: ProgressLogger,
 ): Promise<ProvidedTool | undefined> {
-  if (source.kind === 'path') return fromPath(row, source.version);
-  const { key, progress, origin, bin, make } = await recipeFor(row, source);
+  if (source.kind === 'path') return findToolOnPath(toolDefinition, source.version);
+  const { key, progress, origin, bin, installInto } = await createRecipe(toolDefinition, source);
   const folder = await buildOnce(`${name}-${key}`, async (unfinished) => {
     log(`${name}: ${progress}`);
-    await make(unfinished);
+    await installInto(unfinished);
   });
-  const provided = await fromFolder(path.join(folder, bin), row, `${origin}, in ${folder}`);
+  const provided = await requireToolInFolder(
+    path.join(folder, bin),
+    toolDefinition,
+    `${origin}, in ${folder}`,
+  );
   // Check that the programs start. If a library is missing or libc is too old, the next source is tried.
   if (source.kind === 'debian' && source.libraries !== undefined)
     for (const program of Object.values(provided.programs))
@@ -63,25 +67,31 @@ async function fromSource(
   return provided;
 }
 
-async function fromPath(
-  row: ToolRow,
+async function findToolOnPath(
+  toolDefinition: ToolRow,
   version: { readonly args: string[]; readonly pattern: RegExp } | undefined,
 ): Promise<ProvidedTool | undefined> {
   for (const folder of (process.env['PATH'] ?? '').split(path.delimiter)) {
     if (!path.isAbsolute(folder)) continue;
-    const provided = await fromFolder(folder, row, `found on PATH, in ${folder}`).catch(() => undefined);
+    const provided = await requireToolInFolder(folder, toolDefinition, `found on PATH, in ${folder}`).catch(
+      () => undefined,
+    );
     if (provided === undefined) continue;
     if (version === undefined) return provided;
-    const main = provided.programs[row.programs[0]!]!;
-    const { stdout } = await run(main, version.args);
+    const mainProgram = provided.programs[toolDefinition.programs[0]!]!;
+    const { stdout } = await run(mainProgram, version.args);
     if (version.pattern.test(stdout)) return provided;
   }
   return undefined;
 }
 
-async function fromFolder(folder: string, row: ToolRow, origin: string): Promise<ProvidedTool> {
+async function requireToolInFolder(
+  folder: string,
+  toolDefinition: ToolRow,
+  origin: string,
+): Promise<ProvidedTool> {
   const programs: Record<string, string> = {};
-  for (const name of row.programs) {
+  for (const name of toolDefinition.programs) {
     const program = path.join(folder, name);
     await access(program, constants.X_OK);
     programs[name] = program;

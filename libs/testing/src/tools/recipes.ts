@@ -15,38 +15,41 @@ export interface Recipe {
   readonly origin: string;
   /** The subfolder that contains the programs. */
   readonly bin: string;
-  readonly make: (folder: string) => Promise<void>;
+  readonly installInto: (folder: string) => Promise<void>;
 }
 
 type Source<Kind extends ToolSource['kind']> = ToolSource & { readonly kind: Kind };
 
-export async function recipeFor(
+export async function createRecipe(
   row: ToolRow,
   source: Exclude<ToolSource, { kind: 'path' }>,
 ): Promise<Recipe> {
   switch (source.kind) {
     case 'debian':
-      return fromDebian(row, source);
+      return createDebianRecipe(row, source);
     case 'conda':
-      return fromConda(row, source);
+      return createCondaRecipe(row, source);
     case 'go':
-      return fromGo(source);
+      return createGoRecipe(source);
     case 'pip':
-      return fromPip(source);
+      return createPipRecipe(source);
     case 'maven':
-      return fromMaven(source);
+      return createMavenRecipe(source);
     case 'npm':
-      return fromNpm(source);
+      return createNpmRecipe(source);
   }
 }
 
-function fromDebian({ programs }: ToolRow, { suite, packages, libraries = [] }: Source<'debian'>): Recipe {
+function createDebianRecipe(
+  { programs }: ToolRow,
+  { suite, packages, libraries = [] }: Source<'debian'>,
+): Recipe {
   return {
     key: `debian-${suite}-${process.arch}`,
     progress: `downloading ${packages.join(' and ')} of Debian ${suite}`,
     origin: `Debian ${suite}`,
     bin: libraries.length === 0 ? 'usr/bin' : WRAPPERS,
-    async make(folder) {
+    async installInto(folder) {
       await unpackDebianPackages(folder, suite, [...packages, ...libraries]);
       if (libraries.length === 0) return;
       await mkdir(path.join(folder, WRAPPERS));
@@ -81,13 +84,13 @@ exit 127
  * Builds from a module that only pins the versions, because etcd's `replace` directives rule out `go install
  * package@version`.
  */
-async function fromGo({ folder: module, packages }: Source<'go'>): Promise<Recipe> {
+async function createGoRecipe({ folder: module, packages }: Source<'go'>): Promise<Recipe> {
   return {
     key: `go-${await hashFiles(module, 'go.mod', 'go.sum')}-${process.arch}`,
     progress: 'building with Go, which can take several minutes',
     origin: 'built with Go',
     bin: 'bin',
-    async make(folder) {
+    async installInto(folder) {
       for (const [name, goPackage] of Object.entries(packages)) {
         const output = path.join(folder, 'bin', name);
         // Disabling inlining saves a quarter of the compile time, and tests do not need the speed.
@@ -105,7 +108,7 @@ async function fromGo({ folder: module, packages }: Source<'go'>): Promise<Recip
 const MIN_PYTHON = { major: 3, minor: 11 };
 
 /** Installs hash-pinned wheels into a private virtual environment. No package runs build code. */
-async function fromPip({ requirements, modules }: Source<'pip'>): Promise<Recipe> {
+async function createPipRecipe({ requirements, modules }: Source<'pip'>): Promise<Recipe> {
   const { stdout } = await run('python3', ['--version']);
   const [, major, minor] = /^Python (\d+)\.(\d+)\./.exec(stdout) ?? [];
   if (Number(major) !== MIN_PYTHON.major || Number(minor) < MIN_PYTHON.minor)
@@ -115,7 +118,7 @@ async function fromPip({ requirements, modules }: Source<'pip'>): Promise<Recipe
     progress: 'installing Python packages',
     origin: 'installed with pip',
     bin: 'bin',
-    async make(folder) {
+    async installInto(folder) {
       await run('python3', ['-m', 'venv', folder]);
       await run(path.join(folder, 'bin', 'python'), [
         ...['-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', '--no-input'],
@@ -131,29 +134,29 @@ async function fromPip({ requirements, modules }: Source<'pip'>): Promise<Recipe
 }
 
 /** Installs the hash-pinned packages of a lock file without running their scripts. */
-async function fromNpm({ folder: pinned }: Source<'npm'>): Promise<Recipe> {
+async function createNpmRecipe({ folder: lockFileFolder }: Source<'npm'>): Promise<Recipe> {
   const files = ['package.json', 'package-lock.json'];
   return {
-    key: `npm-${await hashFiles(pinned, ...files)}`,
+    key: `npm-${await hashFiles(lockFileFolder, ...files)}`,
     progress: 'installing npm packages',
     origin: 'installed with npm',
     bin: 'node_modules/.bin',
-    async make(folder) {
-      for (const file of files) await copyFile(path.join(pinned, file), path.join(folder, file));
-      const quietly = ['--ignore-scripts', '--no-audit', '--no-fund', '--omit=dev'];
-      await run('npm', ['ci', ...quietly], { cwd: folder });
+    async installInto(folder) {
+      for (const file of files) await copyFile(path.join(lockFileFolder, file), path.join(folder, file));
+      const npmFlags = ['--ignore-scripts', '--no-audit', '--no-fund', '--omit=dev'];
+      await run('npm', ['ci', ...npmFlags], { cwd: folder });
     },
   };
 }
 
-function fromMaven({ artifact, sha256 }: Source<'maven'>): Recipe {
+function createMavenRecipe({ artifact, sha256 }: Source<'maven'>): Recipe {
   const [, name, version] = artifact.split(':');
   return {
     key: `maven-${sha256.slice(0, 12)}`,
     progress: `downloading ${artifact} from Maven Central`,
     origin: 'Maven Central',
     bin: 'bin',
-    async make(folder) {
+    async installInto(folder) {
       const options = [`-Dartifact=${artifact}:tar.gz`, `-DoutputDirectory=${folder}`];
       await run('mvn', ['--quiet', '--batch-mode', 'dependency:copy', ...options], { cwd: folder });
       const archive = path.join(folder, `${name!}-${version!}.tar.gz`);
@@ -176,28 +179,28 @@ async function hashFiles(folder: string, ...files: readonly string[]): Promise<s
 }
 
 /** Copies the programs out of a temporary conda environment. This suits programs that need no libraries, such as those written in Go. */
-function fromConda({ programs }: ToolRow, { package: name }: Source<'conda'>): Recipe {
+function createCondaRecipe({ programs }: ToolRow, { package: name }: Source<'conda'>): Recipe {
   return {
     key: `conda-${name.replace('=', '-')}-${process.arch}`,
     progress: `downloading ${name} from conda-forge`,
     origin: 'conda-forge',
     bin: 'bin',
-    async make(folder) {
-      const environment = path.join(folder, 'environment');
+    async installInto(folder) {
+      const condaEnvFolder = path.join(folder, 'environment');
       await run('micromamba', [
         'create',
         '--yes',
         '--quiet',
         '--prefix',
-        environment,
+        condaEnvFolder,
         '--channel',
         'conda-forge',
         name,
       ]);
       await mkdir(path.join(folder, 'bin'));
       for (const program of programs)
-        await copyFile(path.join(environment, 'bin', program), path.join(folder, 'bin', program));
-      await rm(environment, { recursive: true });
+        await copyFile(path.join(condaEnvFolder, 'bin', program), path.join(folder, 'bin', program));
+      await rm(condaEnvFolder, { recursive: true });
     },
   };
 }

@@ -35,7 +35,7 @@ const asked = new Map<EtcdVersion, Promise<EtcdTools>>();
  * Rejects with `ToolUnavailableError` if they are unavailable.
  */
 export function requireEtcd(minor: EtcdVersion = '3.5', log?: ProgressLogger): Promise<EtcdTools> {
-  const tools = asked.get(minor) ?? findEtcd(minor, log);
+  const tools = asked.get(minor) ?? provideEtcdTools(minor, log);
   asked.set(minor, tools);
   return tools;
 }
@@ -74,7 +74,7 @@ export async function requireAge(log?: ProgressLogger): Promise<{ age: string; k
   return { age: programs['age']!, keygen: programs['age-keygen']! };
 }
 
-async function findEtcd(minor: EtcdVersion, log: ProgressLogger | undefined): Promise<EtcdTools> {
+async function provideEtcdTools(minor: EtcdVersion, log: ProgressLogger | undefined): Promise<EtcdTools> {
   const { programs, origin } = await provideTool(`etcd-${minor}`, log);
   const etcd = programs['etcd']!;
   const { stdout } = await run(etcd, ['--version']);

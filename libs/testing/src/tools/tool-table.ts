@@ -71,7 +71,7 @@ export const TOOLS = {
       { kind: 'conda', package: 'kubernetes-server=1.34' },
       {
         kind: 'go',
-        folder: pinnedFolder('kube-apiserver'),
+        folder: getVersionPinFolder('kube-apiserver'),
         packages: { 'kube-apiserver': 'k8s.io/kubernetes/cmd/kube-apiserver' },
       },
     ],
@@ -85,7 +85,7 @@ export const TOOLS = {
       { kind: 'conda', package: 'kubernetes-server=1.34' },
       {
         kind: 'go',
-        folder: pinnedFolder('kube-controller-manager'),
+        folder: getVersionPinFolder('kube-controller-manager'),
         packages: { 'kube-controller-manager': 'k8s.io/kubernetes/cmd/kube-controller-manager' },
       },
     ],
@@ -112,7 +112,7 @@ export const TOOLS = {
       { kind: 'debian', suite: 'forky', packages: ['age'] },
       {
         kind: 'go',
-        folder: pinnedFolder('age'),
+        folder: getVersionPinFolder('age'),
         packages: { age: 'filippo.io/age/cmd/age', 'age-keygen': 'filippo.io/age/cmd/age-keygen' },
       },
     ],
@@ -141,7 +141,7 @@ export const TOOLS = {
     programs: ['helm'],
     sources: [
       { kind: 'path', version: { args: ['version', '--short'], pattern: /^v3\.(1[4-9]|[2-9]\d)\./ } },
-      { kind: 'go', folder: pinnedFolder('helm'), packages: { helm: 'helm.sh/helm/v3/cmd/helm' } },
+      { kind: 'go', folder: getVersionPinFolder('helm'), packages: { helm: 'helm.sh/helm/v3/cmd/helm' } },
     ],
     howToGetIt: 'Put helm 3.14 or a later 3 on PATH, or install Go.',
   },
@@ -159,7 +159,7 @@ export const TOOLS = {
       { kind: 'path', version: { args: ['--version'], pattern: /version 4\.32\.5\b/ } },
       {
         kind: 'pip',
-        requirements: path.join(pinnedFolder('schemathesis'), 'requirements.txt'),
+        requirements: path.join(getVersionPinFolder('schemathesis'), 'requirements.txt'),
         modules: { schemathesis: 'schemathesis.cli' },
       },
     ],
@@ -220,7 +220,7 @@ export const TOOLS = {
     sources: [
       {
         kind: 'pip',
-        requirements: path.join(pinnedFolder('moto'), 'requirements.txt'),
+        requirements: path.join(getVersionPinFolder('moto'), 'requirements.txt'),
         modules: { moto_server: 'moto.server' },
       },
     ],
@@ -232,7 +232,7 @@ export const TOOLS = {
     sources: [
       {
         kind: 'pip',
-        requirements: path.join(pinnedFolder('python-clients'), 'requirements.txt'),
+        requirements: path.join(getVersionPinFolder('python-clients'), 'requirements.txt'),
         modules: {},
       },
     ],
@@ -244,7 +244,7 @@ export const TOOLS = {
     sources: [
       {
         kind: 'pip',
-        requirements: path.join(pinnedFolder('store-format'), 'requirements.txt'),
+        requirements: path.join(getVersionPinFolder('store-format'), 'requirements.txt'),
         modules: {},
       },
     ],
@@ -255,7 +255,7 @@ export const TOOLS = {
     sources: [
       { kind: 'path', version: { args: ['--version'], pattern: /RELEASE\.20(2[5-9]|[3-9]\d)-/ } },
       { kind: 'conda', package: 'minio-server=2025.01.20.14.49.07' },
-      { kind: 'go', folder: pinnedFolder('minio'), packages: { minio: 'github.com/minio/minio' } },
+      { kind: 'go', folder: getVersionPinFolder('minio'), packages: { minio: 'github.com/minio/minio' } },
     ],
     howToGetIt: 'Put minio of 2025 or later on PATH, or install micromamba or Go.',
   },
@@ -265,7 +265,7 @@ export const TOOLS = {
     sources: [
       {
         kind: 'go',
-        folder: pinnedFolder('versitygw'),
+        folder: getVersionPinFolder('versitygw'),
         packages: { versitygw: 'github.com/versity/versitygw/cmd/versitygw' },
       },
     ],
@@ -274,7 +274,7 @@ export const TOOLS = {
   // Microsoft's Azure Blob Storage emulator.
   azurite: {
     programs: ['azurite-blob'],
-    sources: [{ kind: 'npm', folder: pinnedFolder('azurite') }],
+    sources: [{ kind: 'npm', folder: getVersionPinFolder('azurite') }],
     howToGetIt: 'It is downloaded once from the npm registry, which must be reachable.',
   },
   // Checks the GitHub workflows.
@@ -336,7 +336,7 @@ function redisFromDebian(suite: string, libraries: readonly string[]): ToolSourc
 function etcdFromGo(minor: string): ToolSource {
   return {
     kind: 'go',
-    folder: pinnedFolder(`etcd-${minor}`),
+    folder: getVersionPinFolder(`etcd-${minor}`),
     packages: {
       etcd: 'go.etcd.io/etcd/server/v3',
       etcdctl: 'go.etcd.io/etcd/etcdctl/v3',
@@ -346,6 +346,6 @@ function etcdFromGo(minor: string): ToolSource {
 }
 
 /** Returns the folder with the files that pin a tool's version. */
-function pinnedFolder(name: string): string {
+function getVersionPinFolder(name: string): string {
   return path.resolve(import.meta.dirname, '../../../../tools/pinned', name);
 }

@@ -32,7 +32,7 @@ export async function makeTemplate(folder: string, etcd: EtcdCluster, redisUrl: 
     ETCD_KLOSET_STORE: file('store'),
     ETCD_KLOSET_KEY_FILE: file('owner.key'),
   };
-  const client = await etcd.client();
+  const client = await etcd.createClient();
   const backUp = async (value: string, ...words: string[]): Promise<string> => {
     await client.put('app/key', `value ${value}`);
     const args = ['backup', '--cluster', 'prod', '--endpoints', etcd.endpoints.join(), ...words];
@@ -186,7 +186,7 @@ export class Trial {
 
   /** Gives `app/key` a value that no snapshot has. */
   async changeLiveKey(): Promise<void> {
-    await (await this.#template.etcd.client()).put('app/key', this.#folder);
+    await (await this.#template.etcd.createClient()).put('app/key', this.#folder);
   }
 
   async listObjects(): Promise<string[]> {

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { newApiKey, generateDefinitionKeyPair, type Role } from '@etcd-kloset/platform';
-import { EtcdCluster, freePorts, requireRedis } from '@etcd-kloset/testing';
+import { EtcdCluster, reserveFreePorts, requireRedis } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
 import { backupThroughApi, getJson } from '../services/api-calls.ts';
 import { type ServiceProcess } from '../services/service-process.ts';
@@ -40,13 +40,13 @@ export interface FuzzSystem {
 
 export async function startFuzzSystem(): Promise<FuzzSystem> {
   const etcd = await EtcdCluster.start();
-  const client = await etcd.client();
+  const client = await etcd.createClient();
   await client.txn(
     Array.from({ length: 50 }, (_, i) => ({ key: `/registry/pods/default/p-${i}`, value: `pod ${i}` })),
   );
   const made = Object.entries(ROLES).map(([name, role]) => ({ name, role, ...newApiKey(name) }));
   const keys = Object.fromEntries(made.map(({ name, token }) => [name, token])) as FuzzSystem['keys'];
-  const [port, unusedPort] = await freePorts(2);
+  const [port, unusedPort] = await reserveFreePorts(2);
   const inside = await WebhookReceiver.start(() => ({ status: 200 }));
   const system = await TestSystem.start({
     redisServer: await requireRedis(),

@@ -196,9 +196,9 @@ export class SimulatedHost {
     });
     closeSync(log);
     this.#etcd = child;
-    this.#reaper.watch(child.pid!);
+    this.#reaper.killOnExit(child.pid!);
     child.once('exit', () => {
-      this.#reaper.forget(child.pid!);
+      this.#reaper.unregisterProcess(child.pid!);
       this.#etcd = undefined;
     });
   }

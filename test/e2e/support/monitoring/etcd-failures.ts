@@ -14,7 +14,7 @@ const SMALL_QUOTA = { etcd: { flags: ['--quota-backend-bytes=4000000', '--backen
 
 /** Overwrites a key in the database file of a member that is not the leader. bbolt has no checksum that would detect this. */
 export async function falsifyMember({ etcd }: Installation): Promise<() => Promise<void>> {
-  const index = (await etcd.leader()) === 0 ? 1 : 0;
+  const index = (await etcd.waitForLeaderIndex()) === 0 ? 1 : 0;
   const replace = async (from: string, to: string): Promise<void> => {
     const member = etcd.members[index]!;
     const file = path.join(member.dataDir, 'member/snap/db');
@@ -22,7 +22,7 @@ export async function falsifyMember({ etcd }: Installation): Promise<() => Promi
     await writeFile(file, (await readFile(file, 'latin1')).replaceAll(from, to), 'latin1');
     await member.start();
   };
-  await (await etcd.client(index)).range('/k/0');
+  await (await etcd.createClient(index)).range('/k/0');
   await replace('/k/17', '/k/#7');
   return () => replace('/k/#7', '/k/17');
 }

@@ -56,7 +56,7 @@ export class Installation {
   async start({ etcd, places, env }: InstallationOptions = {}): Promise<void> {
     this.env = { AWS_EC2_METADATA_DISABLED: 'true', AWS_REGION: 'us-east-1', ...env };
     this.etcd = this.own(await EtcdCluster.start(etcd));
-    this.client = await this.etcd.client();
+    this.client = await this.etcd.createClient();
     await this.client.txn(Array.from({ length: 30 }, (_, index) => ({ key: `/k/${index}`, value: 'first' })));
     this.receivers = this.own(await Receivers.start(await makeCertificates(path.join(this.folder, 'tls'))));
     const stores = places?.(this.folder) ?? {};

@@ -54,11 +54,11 @@ export class ServiceProcess {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     this.#reaper = startReaper('');
-    this.#reaper.watch(this.pid);
+    this.#reaper.killOnExit(this.pid);
     // Wait for `close` rather than `exit`, because the last output can arrive after `exit`.
     this.#exit = once(this.#child, 'close').then(([code, signal]) => {
       this.#ended = true;
-      this.#reaper.dismiss();
+      this.#reaper.cancelCleanup();
       this.#wake.resolve(undefined);
       return { code: code as number | null, signal: signal as NodeJS.Signals | null };
     });

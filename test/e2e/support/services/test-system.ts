@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { connectRedis, type RedisHandle } from '@etcd-kloset/jobs';
 import { type ConfigurationInput, newApiKey, type ServiceName } from '@etcd-kloset/platform';
-import { freePorts, RedisServer, type RedisServerOptions } from '@etcd-kloset/testing';
+import { reserveFreePorts, RedisServer, type RedisServerOptions } from '@etcd-kloset/testing';
 import { stringify } from 'yaml';
 import { ServiceProcess } from './service-process.ts';
 import {
@@ -72,7 +72,7 @@ export class TestSystem {
           : await makeStoreWithSameKeys(name, place.url, stores[place.like]!, options.env);
     }
     const { token, hash } = newApiKey('test');
-    const [port] = await freePorts(1);
+    const [port] = await reserveFreePorts(1);
     const system = new TestSystem(folder, redisServer, stores, { port: port!, key: token });
     system.configure(options.configuration ?? {}, { port: port!, hash }, options.places);
     return system;

@@ -90,17 +90,17 @@ function ChangedObjectList({
     }
     onSelect(nextSelection);
   };
-  const keys = changes.filter(isRestorable).map(({ key }) => key.text);
-  const selectedCount = keys.filter((key) => selected.has(key)).length;
+  const restorableKeys = changes.filter(isRestorable).map(({ key }) => key.text);
+  const selectedCount = restorableKeys.filter((key) => selected.has(key)).length;
   return (
     <Stack gap={6}>
-      {keys.length > 1 && (
+      {restorableKeys.length > 1 && (
         <Checkbox
           size="xs"
-          label={`Select all ${formatCount(keys.length)} restorable objects`}
-          checked={selectedCount === keys.length}
-          indeterminate={selectedCount > 0 && selectedCount < keys.length}
-          onChange={(event) => toggleSelection(keys, event.currentTarget.checked)}
+          label={`Select all ${formatCount(restorableKeys.length)} restorable objects`}
+          checked={selectedCount === restorableKeys.length}
+          indeterminate={selectedCount > 0 && selectedCount < restorableKeys.length}
+          onChange={(event) => toggleSelection(restorableKeys, event.currentTarget.checked)}
         />
       )}
       {changes.slice(0, shownCount).map((change) => (
@@ -169,7 +169,7 @@ function ObjectChange({ change, isSelected, onToggle, comparison }: ObjectChange
 }
 
 function ObjectDiff({ change, comparison }: Pick<ObjectChangeProps, 'change' | 'comparison'>) {
-  const [isRestoring, setRestoring] = useState(false);
+  const [isRestoreDialogOpen, setRestoreDialogOpen] = useState(false);
   const { from, to } = comparison;
   const { text, base64 } = change.key;
   const diff = useQuery({
@@ -190,7 +190,7 @@ function ObjectDiff({ change, comparison }: Pick<ObjectChangeProps, 'change' | '
       </QueryResult>
       <Group gap="sm">
         {isRestorable(change) && (
-          <Button size="xs" onClick={() => setRestoring(true)}>
+          <Button size="xs" onClick={() => setRestoreDialogOpen(true)}>
             Restore the version before this change
           </Button>
         )}
@@ -206,8 +206,11 @@ function ObjectDiff({ change, comparison }: Pick<ObjectChangeProps, 'change' | '
           Version history with times
         </Anchor>
       </Group>
-      {isRestoring && (
-        <RestoreDialog sources={[{ point: from, keys: [text] }]} onClose={() => setRestoring(false)} />
+      {isRestoreDialogOpen && (
+        <RestoreDialog
+          sources={[{ point: from, keys: [text] }]}
+          onClose={() => setRestoreDialogOpen(false)}
+        />
       )}
     </Stack>
   );

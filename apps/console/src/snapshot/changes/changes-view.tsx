@@ -34,49 +34,49 @@ interface ChangesViewProps {
 }
 
 /** Compares two restore points. By default, the earlier one is the last snapshot before the later one. */
-export default function ChangesView({ cluster, store, choice }: ChangesViewProps) {
+export default function ChangesView({ cluster, store, choice: requestedToPoint }: ChangesViewProps) {
   const { get, set } = useUrlFilters();
-  const toPointQuery = useQuery(restorePointQuery(cluster, store, choice));
+  const toPointQuery = useQuery(restorePointQuery(cluster, store, requestedToPoint));
   const usesDefaultFromPoint = get('before') + get('beforeTime') + get('beforeRevision') === '';
   const previousPointQuery = useQuery({
     queryKey: ['snapshots', 'before', cluster, store, toPointQuery.data],
     queryFn: () => findDefaultComparisonStart(toPointQuery.data!),
     enabled: usesDefaultFromPoint && toPointQuery.data !== undefined,
   });
-  const chosenPoint = usesDefaultFromPoint
+  const explicitFromPoint = usesDefaultFromPoint
     ? undefined
     : parsePointChoice(get('before') || 'latest', get('beforeTime'), get('beforeRevision'));
-  const fromChoice = chosenPoint ?? previousPointQuery.data;
+  const requestedFromPoint = explicitFromPoint ?? previousPointQuery.data;
   const fromPointQuery = useQuery({
-    ...restorePointQuery(cluster, store, fromChoice ?? choice),
-    enabled: fromChoice !== undefined,
+    ...restorePointQuery(cluster, store, requestedFromPoint ?? requestedToPoint),
+    enabled: requestedFromPoint !== undefined,
   });
   const clusterLocation = { cluster, store };
   const isFromLaterThanTo =
-    fromChoice !== undefined &&
+    requestedFromPoint !== undefined &&
     fromPointQuery.data !== undefined &&
     toPointQuery.data !== undefined &&
     isLaterRestorePoint(fromPointQuery.data, toPointQuery.data);
   const includesNoise = get('noise') === 'true';
   // A start after the end would show deletions as creations. Move the end to the newest stored write instead.
-  if (isFromLaterThanTo && choice.time !== 'now')
-    return <Redirect replace to={buildComparePagePath(clusterLocation, chosenPoint, NEWEST_WRITE)} />;
+  if (isFromLaterThanTo && requestedToPoint.time !== 'now')
+    return <Redirect replace to={buildComparePagePath(clusterLocation, explicitFromPoint, NEWEST_WRITE)} />;
   return (
     <Stack gap="md">
       <Group gap="lg" align="start">
-        {fromChoice !== undefined && (
+        {requestedFromPoint !== undefined && (
           <PointPicker
             label="From"
             {...clusterLocation}
-            value={fromChoice}
-            onChange={(next) => navigate(buildComparePagePath(clusterLocation, next, choice))}
+            value={requestedFromPoint}
+            onChange={(next) => navigate(buildComparePagePath(clusterLocation, next, requestedToPoint))}
           />
         )}
         <PointPicker
           label="To"
           {...clusterLocation}
-          value={choice}
-          onChange={(next) => navigate(buildComparePagePath(clusterLocation, chosenPoint, next))}
+          value={requestedToPoint}
+          onChange={(next) => navigate(buildComparePagePath(clusterLocation, explicitFromPoint, next))}
         />
         <Switch
           label="Include events, leases and heartbeats"
@@ -87,7 +87,7 @@ export default function ChangesView({ cluster, store, choice }: ChangesViewProps
       </Group>
       <QueryResult query={toPointQuery}>
         {(laterPoint) =>
-          fromChoice === undefined ? (
+          requestedFromPoint === undefined ? (
             <QueryResult query={previousPointQuery}>{() => null}</QueryResult>
           ) : (
             <QueryResult query={fromPointQuery}>
@@ -152,14 +152,18 @@ function ComparisonResult({ comparison }: { readonly comparison: Comparison }) {
   });
   const [search, setSearch] = useState('');
   const [selectedKeys, setSelected] = useState<ReadonlySet<string>>(new Set());
-  const term = useDeferredValue(search.trim().toLowerCase());
+  const searchTerm = useDeferredValue(search.trim().toLowerCase());
   const groups = useMemo(
-    () => groupChanges((changes.data ?? []).filter((change) => matchesSearchTerm(change, term))),
-    [changes.data, term],
+    () => groupChanges((changes.data ?? []).filter((change) => matchesSearchTerm(change, searchTerm))),
+    [changes.data, searchTerm],
   );
   if (!canBrowse)
     return (
-      <CliCommands point={to} names={['diff']} query={{ before: from.id, beforeRevision: from.atRevision }} />
+      <CliCommands
+        point={to}
+        commandNames={['diff']}
+        query={{ before: from.id, beforeRevision: from.atRevision }}
+      />
     );
   const deletedKeys = groups.flatMap(({ changes: inGroup }) =>
     inGroup.flatMap(({ change, key }) => (change === 'removed' && canBeInManifest(key) ? [key.text] : [])),

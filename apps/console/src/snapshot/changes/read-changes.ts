@@ -18,7 +18,7 @@ export interface Comparison {
  * @throws ApiProblem; Error if the response was cut off
  */
 export async function fetchDiffLines(
-  { from, to, noise }: Comparison,
+  { from, to, noise: includesNoise }: Comparison,
   options: Query,
   signal: AbortSignal,
 ): Promise<Line[]> {
@@ -29,7 +29,7 @@ export async function fetchDiffLines(
     revision: to.atRevision,
     before: from.id,
     beforeRevision: from.atRevision,
-    noise,
+    noise: includesNoise,
   };
   const params = { path: { snapshot: to.id }, query: { ...query, ...options } };
   const text = await bodyOf(api.GET('/v1/snapshots/{snapshot}/diff', { params, parseAs: 'text', signal }));

@@ -3,7 +3,7 @@ import { type KeyboardEvent, useState } from 'react';
 import { Link } from 'wouter';
 import { buildClusterPath } from '../../ui/cluster-link.tsx';
 import { describeError, ErrorAlert } from '../../ui/error-alert.tsx';
-import { formatBytes, pluralize } from '../../ui/format.ts';
+import { formatBytes, formatCountWithNoun } from '../../ui/format.ts';
 import { canBeInManifest, type Key } from '../../ui/printable.ts';
 import { QueryResult, Empty } from '../../ui/query-result.tsx';
 import { type RestorePoint } from '../restore-point.ts';
@@ -14,36 +14,36 @@ interface KeyTreeProps {
   readonly point: RestorePoint;
   readonly range: Range;
   /** The key that is open in the object panel. */
-  readonly shown: string;
+  readonly openKey: string;
   /** Keys and prefixes. A prefix ends with a slash. */
   readonly selected: readonly string[];
   readonly onSelect: (selected: readonly string[]) => void;
   readonly onOpen: (key: Key) => void;
 }
 
-export function KeyTree({ point, range, shown: openKey, selected, onSelect, onOpen }: KeyTreeProps) {
-  const { root, data, open, loadMore } = useKeyTree(point, range);
+export function KeyTree({ point, range, openKey, selected, onSelect, onOpen }: KeyTreeProps) {
+  const { root: rootFolderQuery, data: treeNodes, open: loadFolder, loadMore } = useKeyTree(point, range);
   const [failure, setFailure] = useState<unknown>();
   const tree = useTree({
     checkedState: selected as string[],
     // Binary keys and "Show more" rows have values that start with NUL. They cannot be selected.
     onCheckedStateChange: (next) => onSelect(next.filter((value) => !value.startsWith('\0'))),
     checkStrictly: true,
-    onLoadChildren: open,
+    onLoadChildren: loadFolder,
   });
   const activateNode = (node: TreeNodeData): void => {
-    const { is: lineKind, key } = node.nodeProps as TreeLine;
+    const { lineKind, key } = node.nodeProps as TreeLine;
     if (lineKind === 'key') onOpen(key);
     else if (lineKind === 'folder') tree.toggleExpanded(node.value);
     else loadMore(key.text).then(() => setFailure(undefined), setFailure);
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     const { value } = (event.target as HTMLElement).dataset;
-    const node = event.key === 'Enter' && value !== undefined ? findTreeNode(data, value) : undefined;
+    const node = event.key === 'Enter' && value !== undefined ? findTreeNode(treeNodes, value) : undefined;
     if (node !== undefined) activateNode(node);
   };
   return (
-    <QueryResult query={root}>
+    <QueryResult query={rootFolderQuery}>
       {({ items }) =>
         items.length === 0 ? (
           <Empty title="No matching keys at this restore point">
@@ -61,7 +61,7 @@ export function KeyTree({ point, range, shown: openKey, selected, onSelect, onOp
           <>
             <Tree
               aria-label="Keys"
-              data={data}
+              data={treeNodes}
               tree={tree}
               levelOffset="md"
               expandOnClick={false}
@@ -84,7 +84,9 @@ export function KeyTree({ point, range, shown: openKey, selected, onSelect, onOp
                     isExpanded={expanded}
                     isLoading={isLoading}
                     isSelected={selected.includes(node.value)}
-                    isCovered={selected.some((each) => each.endsWith('/') && node.value.startsWith(each))}
+                    isInSelectedFolder={selected.some(
+                      (each) => each.endsWith('/') && node.value.startsWith(each),
+                    )}
                     onToggle={(isOn) => (isOn ? tree.checkNode(node.value) : tree.uncheckNode(node.value))}
                   />
                   {loadError !== null && (
@@ -109,19 +111,12 @@ interface LineProps {
   readonly isLoading: boolean;
   readonly isSelected: boolean;
   /** Whether the row is a selected folder or lies below one. */
-  readonly isCovered: boolean;
+  readonly isInSelectedFolder: boolean;
   readonly onToggle: (isOn: boolean) => void;
 }
 
-function KeyTreeRow({
-  node,
-  isExpanded,
-  isLoading,
-  isSelected,
-  isCovered: isInSelectedFolder,
-  onToggle,
-}: LineProps) {
-  const { is: lineKind, key, keys, size, share } = node.nodeProps as TreeLine;
+function KeyTreeRow({ node, isExpanded, isLoading, isSelected, isInSelectedFolder, onToggle }: LineProps) {
+  const { lineKind, key, keyCount, size, relativeSize } = node.nodeProps as TreeLine;
   if (lineKind === 'more') return <span className="tree-more">{node.label}</span>;
   return (
     <>
@@ -139,11 +134,13 @@ function KeyTreeRow({
       />
       <bdi className="tree-name">{node.label}</bdi>
       <span className="tree-size">
-        {lineKind === 'folder' && <span className="mantine-visible-from-sm">{pluralize(keys, 'key')}, </span>}
+        {lineKind === 'folder' && (
+          <span className="mantine-visible-from-sm">{formatCountWithNoun(keyCount, 'key')}, </span>
+        )}
         {formatBytes(size)}
       </span>
       <span className="tree-bar" aria-hidden>
-        <span style={{ width: `${100 * share}%` }} />
+        <span style={{ width: `${100 * relativeSize}%` }} />
       </span>
     </>
   );

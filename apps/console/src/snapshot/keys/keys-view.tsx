@@ -14,14 +14,18 @@ import { ObjectView } from './object-view.tsx';
 export default function KeysView({ point }: { readonly point: RestorePoint }) {
   const { canBrowse } = useStorePermissions(point);
   const { get, set } = useUrlFilters();
-  const [prefix, key, base64] = [get('prefix'), get('key'), get('base64') === 'true'];
+  const [prefix, key, isKeyBase64] = [get('prefix'), get('key'), get('base64') === 'true'];
   const [search, setSearch] = useState(get('search'));
-  const [term] = useDebouncedValue(search.trim(), 300);
+  const [debouncedSearch] = useDebouncedValue(search.trim(), 300);
   const [selectedKeys, setSelected] = useState<readonly string[]>([]);
   if (!canBrowse) {
-    const query = { ...(key !== '' && { key, base64 }), ...(prefix !== '' && { prefix }) };
+    const query = { ...(key !== '' && { key, base64: isKeyBase64 }), ...(prefix !== '' && { prefix }) };
     return (
-      <CliCommands point={point} names={['levels', 'value', 'manifest', 'history', 'export']} query={query} />
+      <CliCommands
+        point={point}
+        commandNames={['levels', 'value', 'manifest', 'history', 'export']}
+        query={query}
+      />
     );
   }
   return (
@@ -45,10 +49,10 @@ export default function KeysView({ point }: { readonly point: RestorePoint }) {
           </Group>
         )}
         <KeyTree
-          key={JSON.stringify([prefix, term])}
+          key={JSON.stringify([prefix, debouncedSearch])}
           point={point}
-          range={{ prefix, search: term }}
-          shown={key}
+          range={{ prefix, search: debouncedSearch }}
+          openKey={key}
           selected={selectedKeys}
           onSelect={setSelected}
           onOpen={(selectedKey) =>
@@ -64,7 +68,7 @@ export default function KeysView({ point }: { readonly point: RestorePoint }) {
         <ObjectView
           key={key}
           point={point}
-          objectKey={{ text: key, base64 }}
+          objectKey={{ text: key, base64: isKeyBase64 }}
           withHistory={get('history') === 'true'}
           onClose={() => set({ key: null, base64: null }, { replace: false })}
         />

@@ -51,27 +51,33 @@ function KeyValueAndHistory({
   const [showsHistory, setShowsHistory] = useState(withHistory);
   const [selectedVersion, setSelected] = useState<KeyVersion>();
   const [showsDiff, setShowsDiff] = useState(false);
-  const [isRevealed, setRevealed] = useState(false);
-  const [pointToRestore, setRestoring] = useState<RestorePoint>();
+  const [areSecretsRevealed, setRevealed] = useState(false);
+  const [pointToRestore, setPointToRestore] = useState<RestorePoint>();
   const history = useQuery({ ...keyHistoryQuery(point, key), enabled: showsHistory });
   const versions = history.data?.items ?? [];
   const shownPoint = toVersionRestorePoint(point, selectedVersion);
-  const value = useQuery(keyValueQuery(shownPoint, key, isRevealed));
+  const valueQuery = useQuery(keyValueQuery(shownPoint, key, areSecretsRevealed));
   const currentVersion =
     selectedVersion ??
-    versions.find(({ revision, deleted }) => deleted !== true && revision === value.data?.revision);
+    versions.find(({ revision, deleted }) => deleted !== true && revision === valueQuery.data?.revision);
   const previousVersion =
     currentVersion &&
     versions.slice(versions.indexOf(currentVersion) + 1).find(({ deleted }) => deleted !== true);
   const previousPoint = toVersionRestorePoint(point, previousVersion);
-  const isDiff = showsDiff && previousVersion !== undefined;
-  const previousValue = useQuery({ ...keyValueQuery(previousPoint, key, isRevealed), enabled: isDiff });
+  const isDiffVisible = showsDiff && previousVersion !== undefined;
+  const previousValueQuery = useQuery({
+    ...keyValueQuery(previousPoint, key, areSecretsRevealed),
+    enabled: isDiffVisible,
+  });
   return (
     <>
       <Group gap="sm">
         {/* The user opens a diff to see an unwanted change, so the button then restores the version before that change. */}
-        <Button disabled={key.base64} onClick={() => setRestoring(isDiff ? previousPoint : shownPoint)}>
-          {isDiff ? 'Restore the version before this change' : 'Restore this version'}
+        <Button
+          disabled={key.base64}
+          onClick={() => setPointToRestore(isDiffVisible ? previousPoint : shownPoint)}
+        >
+          {isDiffVisible ? 'Restore the version before this change' : 'Restore this version'}
         </Button>
         {!showsHistory && (
           <Button variant="default" onClick={() => setShowsHistory(true)}>
@@ -105,18 +111,18 @@ function KeyValueAndHistory({
         )}
       </Group>
       {history.error !== null && <ErrorAlert error={history.error} onRetry={history.refetch} />}
-      <QueryResult query={value}>
+      <QueryResult query={valueQuery}>
         {(keyValue) => (
           <>
-            {keyValue.masked && <MaskedNotice point={point} onReveal={() => setRevealed(true)} />}
+            {keyValue.masked && <MaskedSecretNotice point={point} onReveal={() => setRevealed(true)} />}
             {keyValue.remark !== undefined && <Text size="sm">{keyValue.remark}</Text>}
             {keyValue.unknownFields !== undefined && (
               <Text size="sm">
                 These fields could not be decoded and are omitted: {keyValue.unknownFields.join(', ')}
               </Text>
             )}
-            {isDiff ? (
-              <QueryResult query={previousValue}>
+            {isDiffVisible ? (
+              <QueryResult query={previousValueQuery}>
                 {(oldValue) => <TextDiff before={formatValue(oldValue)} after={formatValue(keyValue)} />}
               </QueryResult>
             ) : (
@@ -136,15 +142,21 @@ function KeyValueAndHistory({
       {pointToRestore !== undefined && (
         <RestoreDialog
           sources={[{ point: pointToRestore, keys: [key.text] }]}
-          withSecrets={isRevealed}
-          onClose={() => setRestoring(undefined)}
+          withSecrets={areSecretsRevealed}
+          onClose={() => setPointToRestore(undefined)}
         />
       )}
     </>
   );
 }
 
-function MaskedNotice({ point, onReveal }: { readonly point: RestorePoint; readonly onReveal: () => void }) {
+function MaskedSecretNotice({
+  point,
+  onReveal,
+}: {
+  readonly point: RestorePoint;
+  readonly onReveal: () => void;
+}) {
   const { canShowSecrets } = useStorePermissions(point);
   return (
     <Alert color="gray" variant="light" p="sm" flex="none">

@@ -13,11 +13,11 @@ export interface Loaded {
 /** The data behind one row of the tree. */
 export interface TreeLine {
   readonly key: Key;
-  readonly is: 'key' | 'folder' | 'more';
-  readonly keys: number;
+  readonly lineKind: 'key' | 'folder' | 'more';
+  readonly keyCount: number;
   readonly size: number;
   /** The size relative to the largest sibling, from 0 to 1. */
-  readonly share: number;
+  readonly relativeSize: number;
 }
 
 /** @param loadedFolders the loaded folders, by their prefix */
@@ -27,17 +27,19 @@ export function buildTreeNodes(
 ): TreeNodeData[] {
   const { items, next: nextCursor } = loadedFolders[prefix]!;
   const largestSize = Math.max(1, ...items.map(({ size }) => size));
-  const nodes = items.map((level): TreeNodeData => {
-    const isKey = 'version' in level;
-    const key = isKey ? toKey(level.key, level.keyBase64) : toKey(level.prefix, level.prefixBase64);
+  const nodes = items.map((keyOrFolder): TreeNodeData => {
+    const isKey = 'version' in keyOrFolder;
+    const key = isKey
+      ? toKey(keyOrFolder.key, keyOrFolder.keyBase64)
+      : toKey(keyOrFolder.prefix, keyOrFolder.prefixBase64);
     const { text, base64 } = key;
     const isBelowPrefix = !base64 && text.length > prefix.length && text.startsWith(prefix);
     const line: TreeLine = {
       key,
-      is: isKey ? 'key' : 'folder',
-      keys: isKey ? 1 : level.keys,
-      size: level.size,
-      share: level.size / largestSize,
+      lineKind: isKey ? 'key' : 'folder',
+      keyCount: isKey ? 1 : keyOrFolder.keys,
+      size: keyOrFolder.size,
+      relativeSize: keyOrFolder.size / largestSize,
     };
     return {
       value: base64 ? `\0${text}` : text,
@@ -52,10 +54,10 @@ export function buildTreeNodes(
   if (nextCursor === undefined) return nodes;
   const loadMoreLine: TreeLine = {
     key: { text: prefix, base64: false },
-    is: 'more',
-    keys: 0,
+    lineKind: 'more',
+    keyCount: 0,
     size: 0,
-    share: 0,
+    relativeSize: 0,
   };
   return [...nodes, { value: `\0more ${prefix}`, label: 'Show more', nodeProps: loadMoreLine }];
 }

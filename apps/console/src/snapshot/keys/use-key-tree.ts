@@ -33,29 +33,32 @@ export function useKeyTree(point: RestorePoint, { prefix, search }: Range) {
         },
       }),
     );
-  const root = useQuery({
+  const rootFolderQuery = useQuery({
     queryKey: ['snapshot', point.id, 'levels', point.store, point.atRevision, prefix, search],
     queryFn: () => loadFolderPage(prefix),
     // Never refetch, because the contents of a restore point never change.
     staleTime: Infinity,
   });
-  const [openFolders, setOpened] = useState<Readonly<Record<string, Loaded>>>({});
-  const rootData = root.data;
-  const data = useMemo(
-    () => (rootData === undefined ? [] : buildTreeNodes({ [prefix]: rootData, ...openFolders }, prefix)),
-    [rootData, openFolders, prefix],
+  const [loadedFolders, setLoadedFolders] = useState<Readonly<Record<string, Loaded>>>({});
+  const rootData = rootFolderQuery.data;
+  const treeNodes = useMemo(
+    () => (rootData === undefined ? [] : buildTreeNodes({ [prefix]: rootData, ...loadedFolders }, prefix)),
+    [rootData, loadedFolders, prefix],
   );
   return {
-    root,
-    data,
+    root: rootFolderQuery,
+    data: treeNodes,
     open: async (folderPrefix: string): Promise<void> => {
       const loadedPage = await loadFolderPage(folderPrefix);
-      setOpened((before) => ({ ...before, [folderPrefix]: loadedPage }));
+      setLoadedFolders((before) => ({ ...before, [folderPrefix]: loadedPage }));
     },
     loadMore: async (folderPrefix: string): Promise<void> => {
-      const knownPage = openFolders[folderPrefix] ?? rootData!;
-      const { items, next } = await loadFolderPage(folderPrefix, knownPage.next);
-      setOpened((before) => ({ ...before, [folderPrefix]: { items: [...knownPage.items, ...items], next } }));
+      const loadedListing = loadedFolders[folderPrefix] ?? rootData!;
+      const { items, next } = await loadFolderPage(folderPrefix, loadedListing.next);
+      setLoadedFolders((before) => ({
+        ...before,
+        [folderPrefix]: { items: [...loadedListing.items, ...items], next },
+      }));
     },
   };
 }

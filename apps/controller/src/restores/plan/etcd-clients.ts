@@ -7,15 +7,15 @@ import { unsupportedFailure } from '../../restore-failure.ts';
 
 /** Returns a test for whether an endpoint addresses the StatefulSet, through a Service or the name of a pod. */
 export function createEndpointMatcher(
-  set: StatefulSet,
+  statefulSet: StatefulSet,
   services: readonly Service[],
 ): (endpoint: string) => boolean {
-  const labels = set.spec.template.metadata?.labels ?? {};
+  const labels = statefulSet.spec.template.metadata?.labels ?? {};
   const serviceNames = services
     .filter(({ spec }) => spec.selector !== undefined && hasLabels(labels, spec.selector))
     .map(({ metadata }) => metadata.name);
-  const podPattern = `${set.metadata.name.replaceAll('.', '\\.')}-\\d+\\.`;
-  const hostPattern = `(${podPattern})?(${serviceNames.join('|')})(\\.${set.metadata.namespace!}(\\.svc[\\w.-]*)?)?`;
+  const podPattern = `${statefulSet.metadata.name.replaceAll('.', '\\.')}-\\d+\\.`;
+  const hostPattern = `(${podPattern})?(${serviceNames.join('|')})(\\.${statefulSet.metadata.namespace!}(\\.svc[\\w.-]*)?)?`;
   const pattern = new RegExp(`^(https?://)?${hostPattern}:\\d+/?$`);
   return (endpoint) => serviceNames.length > 0 && pattern.test(endpoint);
 }
@@ -23,21 +23,21 @@ export function createEndpointMatcher(
 /** Finds the Deployments and StatefulSets of the namespace whose command line or variables name this etcd. */
 export async function findEtcdClientWorkloads(
   kube: KubeRequests,
-  set: StatefulSet,
+  statefulSet: StatefulSet,
   isOwnEndpoint: (endpoint: string) => boolean,
 ): Promise<Scalable[]> {
-  const namespace = set.metadata.namespace!;
+  const namespace = statefulSet.metadata.namespace!;
   const clients: Scalable[] = [];
   for (const kind of ['Deployment', 'StatefulSet'] as const) {
     for (const { metadata, spec } of (await kube.list<Workload>(buildObjectPath(kind, namespace))).items) {
-      const words = spec.template.spec.containers
+      const commandAndEnvWords = spec.template.spec.containers
         .flatMap(({ command = [], args = [], env = [] }) => [
           ...command,
           ...args,
           ...env.map(({ value = '' }) => value),
         ])
         .flatMap((text) => text.split(/[\s,;="']+/));
-      if (metadata.uid !== set.metadata.uid && words.some(isOwnEndpoint))
+      if (metadata.uid !== statefulSet.metadata.uid && commandAndEnvWords.some(isOwnEndpoint))
         clients.push({ kind, namespace, name: metadata.name, replicas: spec.replicas });
     }
   }

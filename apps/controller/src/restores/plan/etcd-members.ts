@@ -23,13 +23,15 @@ type Overrides = Pick<RestoreSpec['into'], 'dataDir' | 'peerUrl'>;
  *
  * @throws RestoreFailure
  */
-export function listEtcdMembers(set: StatefulSet, overrides: Overrides): EtcdMember[] {
-  if (set.spec.replicas === 0) {
+export function listEtcdMembers(statefulSet: StatefulSet, overrides: Overrides): EtcdMember[] {
+  if (statefulSet.spec.replicas === 0) {
     throw unsupportedFailure(
-      `The StatefulSet ${set.metadata.name} has no replicas. Scale it to the number of members; its pods need not be healthy.`,
+      `The StatefulSet ${statefulSet.metadata.name} has no replicas. Scale it to the number of members; its pods need not be healthy.`,
     );
   }
-  const members = listPodNames(set).map((podName) => readMemberFromTemplate(set, podName, overrides));
+  const members = listPodNames(statefulSet).map((podName) =>
+    readMemberFromTemplate(statefulSet, podName, overrides),
+  );
   const isUnique = (values: readonly string[]): boolean => new Set(values).size === values.length;
   if (!isUnique(members.map(({ name }) => name)) || !isUnique(members.flatMap(({ peerUrls }) => peerUrls)))
     throw unsupportedFailure(
@@ -38,13 +40,13 @@ export function listEtcdMembers(set: StatefulSet, overrides: Overrides): EtcdMem
   return members;
 }
 
-function readMemberFromTemplate(set: StatefulSet, podName: string, overrides: Overrides): EtcdMember {
-  const containers = set.spec.template.spec.containers.map((each) =>
-    resolvePodFieldEnvVars(each, set, podName),
+function readMemberFromTemplate(statefulSet: StatefulSet, podName: string, overrides: Overrides): EtcdMember {
+  const containers = statefulSet.spec.template.spec.containers.map((each) =>
+    resolvePodFieldEnvVars(each, statefulSet, podName),
   );
   const etcdContainer = findEtcdContainer({ spec: { containers } });
   if (etcdContainer === undefined)
-    throw unsupportedFailure(`No container of the StatefulSet ${set.metadata.name} runs etcd.`);
+    throw unsupportedFailure(`No container of the StatefulSet ${statefulSet.metadata.name} runs etcd.`);
   const container = containers.find(({ name }) => name === etcdContainer.name)!;
   const { settings } = etcdContainer;
   if (settings.has('wal-dir'))
@@ -69,40 +71,45 @@ function readMemberFromTemplate(set: StatefulSet, podName: string, overrides: Ov
     peerUrls,
     name: readFlag('name') ?? podName,
     clientUrl: chooseClientUrl(
-      set,
+      statefulSet,
       podName,
       readFlag('advertise-client-urls'),
       settings.get('listen-client-urls') ?? peerUrls[0]!.replace(/:\d+$/, ''),
     ),
-    ...locateDataDir(set, container, requireSetting('data-dir', 'dataDir'), podName),
+    ...locateDataDir(statefulSet, container, requireSetting('data-dir', 'dataDir'), podName),
   };
 }
 
 /** Fills in the variables whose values follow from the pod's name. */
 function resolvePodFieldEnvVars(container: Container, { metadata }: StatefulSet, podName: string): Container {
-  const fields: Readonly<Record<string, string | undefined>> = {
+  const valuesByFieldPath: Readonly<Record<string, string | undefined>> = {
     'metadata.name': podName,
     'metadata.namespace': metadata.namespace,
     "metadata.labels['statefulset.kubernetes.io/pod-name']": podName,
     "metadata.labels['apps.kubernetes.io/pod-index']": podName.slice(metadata.name.length + 1),
   };
   const env = (container.env ?? []).map((entry) => {
-    const value = fields[entry.valueFrom?.fieldRef?.fieldPath ?? ''];
+    const value = valuesByFieldPath[entry.valueFrom?.fieldRef?.fieldPath ?? ''];
     return value === undefined ? entry : { ...entry, value };
   });
   return { ...container, env: [{ name: 'HOSTNAME', value: podName }, ...env] };
 }
 
 /** Prefers the advertised URL, which the member's certificate names, if it addresses this very pod. */
-function chooseClientUrl(set: StatefulSet, podName: string, advertisedUrls = '', listenUrls: string): string {
+function chooseClientUrl(
+  statefulSet: StatefulSet,
+  podName: string,
+  advertisedUrls = '',
+  listenUrls: string,
+): string {
   const ownUrl = advertisedUrls.split(',').find((url) => URL.parse(url)?.hostname.startsWith(`${podName}.`));
   if (ownUrl !== undefined) return ownUrl;
   const [, scheme = 'http', port = '2379'] = /^(https?):\/\/[^,]*?(?::(\d+))?(?:,|$)/.exec(listenUrls) ?? [];
-  return `${scheme}://${podName}.${set.spec.serviceName ?? ''}.${set.metadata.namespace!}.svc:${port}`;
+  return `${scheme}://${podName}.${statefulSet.spec.serviceName ?? ''}.${statefulSet.metadata.namespace!}.svc:${port}`;
 }
 
 function locateDataDir(
-  set: StatefulSet,
+  statefulSet: StatefulSet,
   { volumeMounts = [], env = [] }: Container,
   dataDir: string,
   podName: string,
@@ -111,7 +118,9 @@ function locateDataDir(
   const [mount] = volumeMounts
     .filter(({ mountPath }) => dataDir.startsWith('/') && !getRelativeDataDir(mountPath).startsWith('..'))
     .sort((a, b) => b.mountPath.length - a.mountPath.length);
-  const claimTemplate = set.spec.volumeClaimTemplates?.find(({ metadata }) => metadata.name === mount?.name);
+  const claimTemplate = statefulSet.spec.volumeClaimTemplates?.find(
+    ({ metadata }) => metadata.name === mount?.name,
+  );
   if (mount === undefined || claimTemplate === undefined) {
     throw unsupportedFailure(
       `The data directory ${dataDir} of ${podName} is not on a volume from volumeClaimTemplates, so there is no volume to replace.`,

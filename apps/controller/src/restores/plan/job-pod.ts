@@ -22,13 +22,13 @@ export async function chooseJobPodSettings(
   inspected: Partial<InspectedVolumes>,
 ): Promise<JobPod> {
   const namespace = run.metadata.namespace!;
-  const template = inspected.set?.spec.template.spec;
-  const { nodeSelector, tolerations, imagePullSecrets, affinity } = template ?? {};
+  const etcdPodSpec = inspected.set?.spec.template.spec;
+  const { nodeSelector, tolerations, imagePullSecrets, affinity } = etcdPodSpec ?? {};
   const members = draft.destination.volumes?.members ?? [];
   let firstDryRunError: unknown;
   for (const securityContext of listCandidateSecurityContexts(findEtcdSecurityContext(inspected))) {
-    const pod = { securityContext, nodeSelector, tolerations, imagePullSecrets, affinity };
-    const context = { config, run, plan: { ...draft, pod } };
+    const podSettings = { securityContext, nodeSelector, tolerations, imagePullSecrets, affinity };
+    const context = { config, run, plan: { ...draft, pod: podSettings } };
     const job = buildJob(
       context,
       members.length === 0
@@ -47,7 +47,7 @@ export async function chooseJobPodSettings(
           `${buildObjectPath('PersistentVolumeClaim', namespace)}?dryRun=All`,
           buildNewClaim(context.plan, plannedMember),
         );
-      return pod;
+      return podSettings;
     } catch (error) {
       if (!(error instanceof KubeApiError) || error.retryable) throw error;
       firstDryRunError ??= error;
@@ -61,13 +61,16 @@ export async function chooseJobPodSettings(
  * that the platform or the image chose.
  */
 function findEtcdSecurityContext({
-  set,
+  set: statefulSet,
   member,
   pods = [],
 }: Partial<InspectedVolumes>): SecurityContext | undefined {
-  if (set === undefined || member === undefined) return undefined;
+  if (statefulSet === undefined || member === undefined) return undefined;
   const { name } = member.container;
-  const declaredContext = { ...set.spec.template.spec.securityContext, ...member.container.securityContext };
+  const declaredContext = {
+    ...statefulSet.spec.template.spec.securityContext,
+    ...member.container.securityContext,
+  };
   const observedContexts = pods.map(({ spec, status }): SecurityContext => {
     const user = status?.containerStatuses?.find((each) => each.name === name)?.user?.linux;
     const container = spec.containers.find((each) => each.name === name);
@@ -87,19 +90,22 @@ function findEtcdSecurityContext({
  * Otherwise the Jobs run as the image's user, and share the files with the pod's group. The last candidate has no ids, for platforms
  * that assign them, as OpenShift does.
  */
-function listCandidateSecurityContexts(etcd: SecurityContext | undefined): SecurityContext[] {
-  const { runAsUser, runAsGroup, runAsNonRoot, fsGroup, supplementalGroups, seLinuxOptions } = etcd ?? {};
-  const isEtcdUserUnknown = etcd !== undefined && runAsUser === undefined && fsGroup === undefined;
+function listCandidateSecurityContexts(etcdSecurityContext: SecurityContext | undefined): SecurityContext[] {
+  const { runAsUser, runAsGroup, runAsNonRoot, fsGroup, supplementalGroups, seLinuxOptions } =
+    etcdSecurityContext ?? {};
+  const isEtcdUserUnknown =
+    etcdSecurityContext !== undefined && runAsUser === undefined && fsGroup === undefined;
   if (isEtcdUserUnknown && runAsNonRoot === true) {
     throw unsupportedFailure(
       "etcd's user id is unknown, so it could not read the restored files. Set runAsUser or fsGroup in the StatefulSet's securityContext.",
     );
   }
-  const groups = { fsGroup, supplementalGroups, seLinuxOptions };
-  const securityFields = (runAsUser ?? 0) === 0 ? groups : { ...groups, runAsUser, runAsGroup };
+  const groupAndSeLinuxFields = { fsGroup, supplementalGroups, seLinuxOptions };
+  const securityFields =
+    (runAsUser ?? 0) === 0 ? groupAndSeLinuxFields : { ...groupAndSeLinuxFields, runAsUser, runAsGroup };
   return [
     ...(isEtcdUserUnknown || runAsUser === 0
-      ? [{ ...groups, runAsUser: 0, runAsGroup: runAsGroup ?? 0 }]
+      ? [{ ...groupAndSeLinuxFields, runAsUser: 0, runAsGroup: runAsGroup ?? 0 }]
       : []),
     // A user other than root needs a group that may write to a new volume.
     ...(fsGroup === undefined ? [{ ...securityFields, fsGroup: runAsGroup ?? IMAGE_USER }] : []),

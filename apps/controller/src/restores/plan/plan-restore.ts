@@ -76,25 +76,25 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
   } = apiPlan;
   requireAllowedStore(resolvedPoint.store, stores);
   const inheritanceWarnings = await requireOwnedOrInheritedSnapshot(environment, run, rule, apiPlan);
-  const users = isTenantRestore ? undefined : requireUsersModeAccepted(apiPlan);
+  const authenticationPlan = isTenantRestore ? undefined : requireUsersModeAccepted(apiPlan);
   const point: RestorePoint = {
     ...resolvedPoint,
     writtenAt: earlierPlan?.point.writtenAt ?? resolvedPoint.writtenAt,
   };
   const planIdInputs = [run.metadata.uid, point.snapshot, point.revision, point.bumpRevision, destination];
   const id = hash('sha256', JSON.stringify(planIdInputs)).slice(0, 12);
-  const draft = {
+  const draftPlan = {
     id,
     point,
     destination,
     changes,
-    users: users && { live: users.live, summary: users.summary },
+    users: authenticationPlan && { live: authenticationPlan.live, summary: authenticationPlan.summary },
     warnings: [
       ...new Set([
         ...(earlierPlan?.id === id ? earlierPlan.warnings : []),
         ...inheritanceWarnings,
         ...warnings,
-        ...(users?.warnings ?? []),
+        ...(authenticationPlan?.warnings ?? []),
         ...listNewerTenantWarnings(inspection, point),
         ...inspection.warnings,
         ...(destination.clients.length === 0 ? [NO_CLIENTS] : []),
@@ -102,8 +102,17 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
     ],
   };
   await dryRunPauseAndScaleDown(environment.kube, destination);
-  const pod = await chooseJobPodSettings(environment, run, { ...draft, summary: '' }, inspection);
-  return { ...draft, pod, summary: formatPlan(run, { ...draft, pod }, notes) };
+  const jobPodSettings = await chooseJobPodSettings(
+    environment,
+    run,
+    { ...draftPlan, summary: '' },
+    inspection,
+  );
+  return {
+    ...draftPlan,
+    pod: jobPodSettings,
+    summary: formatPlan(run, { ...draftPlan, pod: jobPodSettings }, notes),
+  };
 }
 
 const NO_CLIENTS =
@@ -151,9 +160,9 @@ function requireRestoresAllowed(
       `Restores are not allowed in the namespace ${namespace}. An administrator can set allowRestores in controller.rules.`,
     );
   if (parseClusterName(from.cluster, management)?.namespace !== namespace) {
-    const example = formatClusterName(management, { namespace, name: 'NAME' });
+    const exampleClusterName = formatClusterName(management, { namespace, name: 'NAME' });
     throw notAllowedFailure(
-      `The cluster ${from.cluster} does not belong to this namespace. Its own clusters are named ${example}.`,
+      `The cluster ${from.cluster} does not belong to this namespace. Its own clusters are named ${exampleClusterName}.`,
     );
   }
   if (from.store !== undefined) requireAllowedStore(from.store, rule.stores);

@@ -29,7 +29,7 @@ export async function inspectTenantDestination(
       namespace,
       into.tenantControlPlane,
       isTargetEndpoint,
-      KINDS.kamaji.find,
+      KINDS.kamaji.findEtcdConnection,
     ));
   const destination = {
     connection: { endpoints: target.endpoints, ...chooseCredentials(into, target) },

@@ -59,29 +59,29 @@ export async function inspectStatefulSetDestination(
     spec: { into },
   } = run;
   const [namespace, name] = [metadata.namespace!, into.statefulSet!];
-  const set = await kube.find<StatefulSet>(buildObjectPath('StatefulSet', namespace, name));
-  if (set === undefined)
+  const etcdStatefulSet = await kube.find<StatefulSet>(buildObjectPath('StatefulSet', namespace, name));
+  if (etcdStatefulSet === undefined)
     throw unsupportedFailure(
       `The StatefulSet ${name} does not exist in this namespace. Create it first; it may start empty.`,
     );
   const services = (await kube.list<Service>(buildObjectPath('Service', namespace))).items;
-  const isOwnEndpoint = createEndpointMatcher(set, services);
-  const productSteps = await planProductSteps(kube, set, isOwnEndpoint);
-  const members = listEtcdMembers(set, into);
+  const isOwnEndpoint = createEndpointMatcher(etcdStatefulSet, services);
+  const productSteps = await planProductSteps(kube, etcdStatefulSet, isOwnEndpoint);
+  const members = listEtcdMembers(etcdStatefulSet, into);
   const allPods = (await kube.list<Pod>(buildObjectPath('Pod', namespace))).items;
-  const pods = allPods.filter((pod) => findOwner(pod)?.uid === set.metadata.uid);
-  requireRestartable(set, members[0]!, services, pods);
+  const pods = allPods.filter((pod) => findOwner(pod)?.uid === etcdStatefulSet.metadata.uid);
+  requireRestartable(etcdStatefulSet, members[0]!, services, pods);
 
   const listedClients = await readListedClientWorkloads(kube, namespace, into.clients ?? []);
   const detectedClients =
-    into.clients === undefined ? await findEtcdClientWorkloads(kube, set, isOwnEndpoint) : [];
+    into.clients === undefined ? await findEtcdClientWorkloads(kube, etcdStatefulSet, isOwnEndpoint) : [];
   const clients = mergeClients(productSteps?.clients ?? [], listedClients, detectedClients);
   if (
     clients.some((each) => each.kind === 'StatefulSet' && each.namespace === namespace && each.name === name)
   )
     throw unsupportedFailure(`into.clients lists ${name}, which is the etcd itself.`);
   const plannedMembers: MemberPlan[] = [];
-  for (const member of members) plannedMembers.push(await planMember(kube, set, member));
+  for (const member of members) plannedMembers.push(await planMember(kube, etcdStatefulSet, member));
   requireNoOtherPodMountsClaims(
     allPods.filter((pod) => !pods.includes(pod)),
     plannedMembers,
@@ -89,11 +89,11 @@ export async function inspectStatefulSetDestination(
   const targets = await listBackupTargetsOfEtcd(kube, run, target, isOwnEndpoint);
 
   const { tls, auth } = chooseCredentials(into, (targets[0] ?? target)?.spec ?? productSteps?.credentials);
-  const { uid, generation, labels, annotations } = set.metadata;
+  const { uid, generation, labels, annotations } = etcdStatefulSet.metadata;
   const statefulSet = { kind: 'StatefulSet', namespace, name, replicas: members.length } as const;
   const isGitOps = Object.keys({ ...labels, ...annotations }).some((key) => GITOPS_KEYS.test(key));
   return {
-    set,
+    set: etcdStatefulSet,
     member: members[0]!,
     pods,
     tenants: productSteps?.tenants,
@@ -107,7 +107,7 @@ export async function inspectStatefulSetDestination(
         statefulSet,
         uid: uid!,
         generation: generation!,
-        members: await chooseMemberVolumeLocations(kube, set, plannedMembers),
+        members: await chooseMemberVolumeLocations(kube, etcdStatefulSet, plannedMembers),
       },
     },
     warnings: [
@@ -127,8 +127,8 @@ async function planProductSteps(
   set: StatefulSet,
   isOwnEndpoint: (endpoint: string) => boolean,
 ): Promise<ProductSteps | undefined> {
-  for (const { restore } of Object.values(KINDS)) {
-    const steps = await restore?.(set, kube, isOwnEndpoint);
+  for (const { restore: planRestoreSteps } of Object.values(KINDS)) {
+    const steps = await planRestoreSteps?.(set, kube, isOwnEndpoint);
     if (typeof steps === 'string') throw unsupportedFailure(steps);
     if (steps !== undefined) return steps;
   }
@@ -155,11 +155,11 @@ async function chooseMemberVolumeLocations(
     volume !== undefined && placement.isReachable(nodes);
   const locations = members.map((member) => (canStayInPlace(member) ? member.nodes : undefined));
   for (const [index, member] of members.entries())
-    if (!canStayInPlace(member)) locations[index] = placement.relocate(locations);
-  const obstacle = placement.findObstacle(locations);
-  if (obstacle !== undefined) {
+    if (!canStayInPlace(member)) locations[index] = placement.chooseNewLocation(locations);
+  const unschedulableReason = placement.findUnschedulableReason(locations);
+  if (unschedulableReason !== undefined) {
     throw unsupportedFailure(
-      `The restored cluster could not start, because ${obstacle}. Add a node, relax the rule, or scale the StatefulSet down.`,
+      `The restored cluster could not start, because ${unschedulableReason}. Add a node, relax the rule, or scale the StatefulSet down.`,
     );
   }
   const placedMembers: MemberPlan[] = [];

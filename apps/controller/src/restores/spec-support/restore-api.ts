@@ -60,14 +60,14 @@ export class FakeRestoreApi implements RestoreApi {
     return Promise.resolve({ ticket: `ticket for ${snapshot}`, expiresAt });
   };
 
-  backUp: RestoreApi['backUp'] = (cluster, key) => {
+  requestBackup: RestoreApi['requestBackup'] = (cluster, key) => {
     const id = `${/(users|safety|final)-\d+$/.exec(key)?.[1] ?? cluster}-backup`;
     if (id !== `${cluster}-backup`) this.#cluster = cluster;
     this.backups.set(id, this.readData());
     return Promise.resolve({ job: { id } as JobView, joined: false });
   };
 
-  job: RestoreApi['job'] = (id) => {
+  getJob: RestoreApi['getJob'] = (id) => {
     const result = { snapshot: id, revision: 200, proof: this.proof };
     return Promise.resolve({
       cluster: this.#cluster,
@@ -77,20 +77,21 @@ export class FakeRestoreApi implements RestoreApi {
     } as JobView);
   };
 
-  reportProblems: RestoreApi['reportProblems'] = () => Promise.resolve();
+  replaceReportedProblems: RestoreApi['replaceReportedProblems'] = () => Promise.resolve();
 
-  unfinishedJobs: RestoreApi['unfinishedJobs'] = () => Promise.resolve(this.unfinished.map((id) => ({ id })));
+  listUnfinishedJobs: RestoreApi['listUnfinishedJobs'] = () =>
+    Promise.resolve(this.unfinished.map((id) => ({ id })));
 
-  cancel: RestoreApi['cancel'] = (id) => Promise.resolve(void this.cancelled.push(id));
+  cancelJob: RestoreApi['cancelJob'] = (id) => Promise.resolve(void this.cancelled.push(id));
 
-  pin: RestoreApi['pin'] = (snapshot, { until }) => {
+  pinSnapshot: RestoreApi['pinSnapshot'] = (snapshot, { until }) => {
     this.pins.set(snapshot, until);
     return Promise.resolve({ state: this.pinState });
   };
 
-  probe: RestoreApi['probe'] = () =>
+  probeCluster: RestoreApi['probeCluster'] = () =>
     Promise.resolve({ reachable: true, quorum: this.hasQuorum, members: [], errors: [] });
 
-  cluster: RestoreApi['cluster'] = (name) =>
+  getCluster: RestoreApi['getCluster'] = (name) =>
     Promise.resolve({ schedule: { paused: this.isPaused(name) } } as ClusterView);
 }

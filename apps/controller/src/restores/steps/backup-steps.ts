@@ -39,15 +39,21 @@ interface Progress {
 export const determineUsersToRestore: Step = async (context) => {
   const { api, run, plan, status } = context;
   const [destinationCluster] = listDestinationClusters(context);
-  const users = getUsersMode(run);
-  const { backup: usersBackup, waitsFor } =
-    destinationCluster === undefined || users === 'none' || plan.users?.live === 'disabled'
+  const usersMode = getUsersMode(run);
+  const { backup: usersBackup, waitsFor: waitReason } =
+    destinationCluster === undefined || usersMode === 'none' || plan.users?.live === 'disabled'
       ? { backup: undefined, waitsFor: undefined }
       : await advanceBestEffortBackup(context, 'users', status.usersBackup);
-  if (waitsFor !== undefined) return waitingResult(waitsFor, { usersBackup });
+  if (waitReason !== undefined) return waitingResult(waitReason, { usersBackup });
   const { cluster, store, snapshot } = plan.point;
-  const { needsBackup, enabled, live, usersFrom, summary } = requireUsersModeAccepted(
-    await api.planRestore(snapshot, { cluster, store, into: destinationCluster, users }),
+  const {
+    needsBackup,
+    enabled,
+    live: liveAuthState,
+    usersFrom,
+    summary,
+  } = requireUsersModeAccepted(
+    await api.planRestore(snapshot, { cluster, store, into: destinationCluster, users: usersMode }),
   );
   const authenticationFailure = (message: string): RestoreFailure =>
     new RestoreFailure('restore-run.authentication', message);
@@ -55,11 +61,11 @@ export const determineUsersToRestore: Step = async (context) => {
     throw authenticationFailure(
       `No backup has etcd's current users, so they cannot be kept. ${describeBackupFailure(usersBackup)}`.trim(),
     );
-  const areCurrentUsersUnknown = live === 'unknown' && usersBackup?.snapshot === undefined;
+  const areCurrentUsersUnknown = liveAuthState === 'unknown' && usersBackup?.snapshot === undefined;
   if (
     areCurrentUsersUnknown &&
     enabled === false &&
-    users !== 'none' &&
+    usersMode !== 'none' &&
     plan.destination.expectsAuthentication === true
   )
     throw authenticationFailure(
@@ -75,14 +81,14 @@ export const pauseBackups: Step = async (context) => {
   let notPausedReason: string | undefined;
   try {
     for (const cluster of clusters) {
-      const view = await api.cluster(cluster).catch(ignorePermanentApiError);
+      const view = await api.getCluster(cluster).catch(ignorePermanentApiError);
       if (view === undefined) continue;
       if (view.schedule?.paused === false || view.followSeconds !== undefined)
         notPausedReason = `${cluster} is not paused yet.`;
       // Cancel unfinished jobs, because a retry could read the restored data before it is verified.
       else
-        for (const { id } of await api.unfinishedJobs(cluster))
-          await api.cancel(id).catch(ignorePermanentApiError);
+        for (const { id } of await api.listUnfinishedJobs(cluster))
+          await api.cancelJob(id).catch(ignorePermanentApiError);
     }
   } catch (error) {
     notPausedReason = describeError(error);
@@ -100,10 +106,10 @@ export const takeSafetyBackup: Step = async (context) => {
   const isTenant = plan.destination.tenant !== undefined;
   if (listDestinationClusters(context).length === 0)
     return warningResult(`${NO_TARGET} Only the old volumes keep its data.`);
-  const { backup: safetyBackup, waitsFor } = (await isStillWithoutQuorum(context))
+  const { backup: safetyBackup, waitsFor: waitReason } = (await isStillWithoutQuorum(context))
     ? { backup: status.usersBackup!, waitsFor: undefined }
     : await (isTenant ? advanceBackup : advanceBestEffortBackup)(context, 'safety', status.safetyBackup);
-  if (waitsFor !== undefined) return waitingResult(waitsFor, { safetyBackup });
+  if (waitReason !== undefined) return waitingResult(waitReason, { safetyBackup });
   const { snapshot, proof } = safetyBackup;
   if (isTenant && proof !== 'proven')
     throw new RestoreFailure(
@@ -131,7 +137,9 @@ async function isStillWithoutQuorum(context: StepContext): Promise<boolean> {
   } = context;
   if (plan.users?.live !== 'unknown' || usersBackup === undefined || safetyBackup !== undefined) return false;
   if (usersBackup.proof === 'proven') return false;
-  return (await api.probe(listDestinationClusters(context)[0]!).catch(() => undefined))?.quorum !== true;
+  return (
+    (await api.probeCluster(listDestinationClusters(context)[0]!).catch(() => undefined))?.quorum !== true
+  );
 }
 
 /** Confirms the pin that {@link takeSafetyBackup} has queued. */
@@ -151,18 +159,24 @@ export const pinSafetyBackup: Step = async (context) => {
 };
 
 /** Starts the backup of the data that is now served, without waiting for it. It also ends the pause of the backups. */
-export const requestBackup: Step = async (context) => {
+export const requestPostRestoreBackup: Step = async (context) => {
   const { api, run, plan, status } = context;
   const [cluster, ...otherClusters] = listDestinationClusters(context);
   if (cluster === undefined) return doneResult(NO_TARGET);
   try {
     // After a rollback the members are only starting. A cluster that had no quorum before is not waited for.
     const isEtcdRestarting = status.phase === 'RollingBack' && plan.users?.live !== 'unknown';
-    if (isEtcdRestarting && getStepElapsedMs(context) < WAIT_MS && (await api.probe(cluster)).quorum !== true)
+    if (
+      isEtcdRestarting &&
+      getStepElapsedMs(context) < WAIT_MS &&
+      (await api.probeCluster(cluster)).quorum !== true
+    )
       return waitingResult('Waiting until etcd has a quorum again.');
     const { backup: finalBackup } = await advanceBackup(context, 'final', status.finalBackup);
     for (const otherCluster of otherClusters)
-      await api.backUp(otherCluster, `${run.metadata.uid!}-${otherCluster}`).catch(ignorePermanentApiError);
+      await api
+        .requestBackup(otherCluster, `${run.metadata.uid!}-${otherCluster}`)
+        .catch(ignorePermanentApiError);
     return doneResult('Requested a backup.', { finalBackup });
   } catch (error) {
     return doneResult(`The backup will be requested again: ${describeError(error)}`);
@@ -174,19 +188,19 @@ export const awaitPostRestoreBackup: Step = async (context) => {
   if (listDestinationClusters(context).length === 0) return warningResult(`${NO_TARGET} Create one.`);
   const {
     backup: finalBackup,
-    waitsFor,
+    waitsFor: waitReason,
     isStalled,
   } = await advanceBackup(context, 'final', status.finalBackup);
   // A rollback stops waiting for a stalled backup, because the old cluster may have been broken before the restore. The
   // backup job keeps retrying after the run ends.
   const shouldGiveUp =
     status.phase === 'RollingBack' && isStalled === true && getStepElapsedMs(context) > WAIT_MS;
-  if (waitsFor !== undefined && !shouldGiveUp) return waitingResult(waitsFor, { finalBackup });
+  if (waitReason !== undefined && !shouldGiveUp) return waitingResult(waitReason, { finalBackup });
   if (finalBackup.proof === 'proven')
     return doneResult(`The snapshot ${finalBackup.snapshot!} has the data that etcd now serves.`, {
       finalBackup,
     });
-  const message = `No verified backup has the data that etcd now serves. ${waitsFor ?? describeBackupFailure(finalBackup)}`;
+  const message = `No verified backup has the data that etcd now serves. ${waitReason ?? describeBackupFailure(finalBackup)}`;
   return warningResult(message, {
     finalBackup,
     error: status.error ?? { code: 'restore-run.no-backup', message },
@@ -210,8 +224,8 @@ async function advanceBackup(
   const { api, run } = context;
   const now = new Date();
   let job: JobView | undefined;
-  const { waitsFor = 'The backup is starting.', ...backup } = await advanceBackupRun({
-    api: { ...api, job: async (id) => (job = await api.job(id)) },
+  const { waitsFor: waitReason = 'The backup is starting.', ...backup } = await advanceBackupRun({
+    api: { ...api, getJob: async (id) => (job = await api.getJob(id)) },
     cluster: listDestinationClusters(context)[0]!,
     now,
     run: {
@@ -226,7 +240,7 @@ async function advanceBackup(
   if (backup.finishedAt !== undefined) return { backup };
   return {
     backup: { ...backup, error: job?.error },
-    waitsFor: `${waitsFor} ${job?.error?.message ?? ''}`.trim(),
+    waitsFor: `${waitReason} ${job?.error?.message ?? ''}`.trim(),
     isStalled: job?.state !== 'running' || job.error !== undefined,
   };
 }
@@ -242,15 +256,15 @@ async function advanceBestEffortBackup(
     waitsFor: describeError(error),
     isStalled: true,
   }));
-  const { backup, waitsFor, isStalled } = progress;
+  const { backup, waitsFor: waitReason, isStalled } = progress;
   // A backup that is running gets half of the step's time, so that it never causes a rollback.
   const halfStepTimeoutMs = context.run.spec.stepTimeoutSeconds * 500;
   const limitMs = isStalled === true ? Math.min(WAIT_MS, halfStepTimeoutMs) : halfStepTimeoutMs;
-  if (waitsFor === undefined || (backup.error === undefined && getStepElapsedMs(context) < limitMs))
+  if (waitReason === undefined || (backup.error === undefined && getStepElapsedMs(context) < limitMs))
     return progress;
-  if (backup.job !== undefined) await context.api.cancel(backup.job).catch(() => undefined);
+  if (backup.job !== undefined) await context.api.cancelJob(backup.job).catch(() => undefined);
   return {
-    backup: toFailedStatus(backup, backup.error ?? { code: 'run.too-late', message: waitsFor }, new Date()),
+    backup: toFailedStatus(backup, backup.error ?? { code: 'run.too-late', message: waitReason }, new Date()),
   };
 }
 
@@ -261,7 +275,7 @@ async function pinBackup(
   timeoutMs?: number,
 ): Promise<{ readonly pinnedUntil: string }> {
   const pinnedUntil = new Date(Date.parse(context.status.approval!.at) + PIN_DAYS * 86_400_000).toISOString();
-  const { state } = await context.api.pin(snapshot, {
+  const { state } = await context.api.pinSnapshot(snapshot, {
     cluster: listDestinationClusters(context)[0]!,
     until: pinnedUntil,
     timeoutMs,

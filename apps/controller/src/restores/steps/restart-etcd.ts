@@ -21,15 +21,15 @@ const ORDERED_START_MS = 20_000;
 export const restartEtcd: Step = async (context) => {
   const { kube, namespace, plan } = context;
   const startResult = await startEtcd(context);
-  const set = await kube.find<StatefulSet>(
+  const statefulSet = await kube.find<StatefulSet>(
     buildObjectPath('StatefulSet', namespace, plan.destination.volumes!.statefulSet.name),
   );
-  if (set === undefined || set.spec.podManagementPolicy === 'Parallel') return startResult;
+  if (statefulSet === undefined || statefulSet.spec.podManagementPolicy === 'Parallel') return startResult;
   const { items } = await kube.list<Pod>(
     buildObjectPath('Pod', namespace),
-    formatSelector(set.spec.selector),
+    formatSelector(statefulSet.spec.selector),
   );
-  const missingPods = listPodNames(set).filter(
+  const missingPods = listPodNames(statefulSet).filter(
     (name) => !items.some(({ metadata }) => metadata.name === name),
   );
   if (missingPods.length === 0) return startResult;
@@ -37,7 +37,7 @@ export const restartEtcd: Step = async (context) => {
     return waitingResult(`Waiting until the pod ${missingPods[0]!} is created.`);
   try {
     for (const name of missingPods)
-      await kube.create(buildObjectPath('Pod', namespace), buildMemberPod(set, name));
+      await kube.create(buildObjectPath('Pod', namespace), buildMemberPod(statefulSet, name));
   } catch (error) {
     if (!(error instanceof KubeApiError) || error.retryable || hasKubeStatus(error, 409)) throw error;
     return warningResult(
@@ -51,12 +51,12 @@ export const restartEtcd: Step = async (context) => {
 
 /** Builds the pod as Kubernetes would, except that the controller may not give a pod a service account token. */
 function buildMemberPod({ metadata, spec, status }: StatefulSet, name: string): object {
-  const claims = (spec.volumeClaimTemplates ?? []).map((claim) => ({
+  const claimVolumes = (spec.volumeClaimTemplates ?? []).map((claim) => ({
     name: claim.metadata.name,
     persistentVolumeClaim: { claimName: `${claim.metadata.name}-${name}` },
   }));
   const otherVolumes = (spec.template.spec.volumes ?? []).filter(
-    (volume) => !claims.some((claim) => claim.name === volume.name),
+    (volume) => !claimVolumes.some((claim) => claim.name === volume.name),
   );
   return {
     metadata: {
@@ -83,7 +83,7 @@ function buildMemberPod({ metadata, spec, status }: StatefulSet, name: string): 
       hostname: name,
       subdomain: spec.serviceName,
       automountServiceAccountToken: false,
-      volumes: [...claims, ...otherVolumes],
+      volumes: [...claimVolumes, ...otherVolumes],
     },
   };
 }

@@ -35,13 +35,13 @@ export interface StepResult {
  */
 export type Step = (context: StepContext) => Promise<StepResult>;
 
-export function doneResult(message: string, record?: StepResult['record']): StepResult {
-  return { isDone: true, message, record };
+export function doneResult(message: string, statusPatch?: StepResult['record']): StepResult {
+  return { isDone: true, message, record: statusPatch };
 }
 
 /** Ends a step that did not succeed with a warning, and lets the run continue. */
-export function warningResult(message: string, record?: StepResult['record']): StepResult {
-  return { isDone: true, isWarning: true, message, record };
+export function warningResult(message: string, statusPatch?: StepResult['record']): StepResult {
+  return { isDone: true, isWarning: true, message, record: statusPatch };
 }
 
 /** Returns how long the current step has been running. */
@@ -49,12 +49,12 @@ export function getStepElapsedMs({ status }: StepContext): number {
   return Date.now() - Date.parse(status.steps!.at(-1)!.startedAt);
 }
 
-export function waitingResult(message: string, record?: StepResult['record']): StepResult {
-  return { isDone: false, message, record };
+export function waitingResult(message: string, statusPatch?: StepResult['record']): StepResult {
+  return { isDone: false, message, record: statusPatch };
 }
 
 /** Returns the first unfinished result, or a finished result with `message` if there is none. */
-export function combineResults(results: readonly StepResult[], message: string): StepResult {
+export function firstUnfinishedOrDone(results: readonly StepResult[], message: string): StepResult {
   return results.find(({ isDone }) => !isDone) ?? doneResult(message);
 }
 

@@ -31,7 +31,7 @@ import {
 } from './bind-volume.ts';
 import { removeJobs, createOrCheckJob } from './run-job.ts';
 import {
-  combineResults,
+  firstUnfinishedOrDone,
   doneResult,
   awaitAllBeforeRethrowing,
   type Step,
@@ -117,7 +117,7 @@ export const restoreIntoNewVolumes: Step = async (context) => {
       return createOrCheckJob(context, buildFillJobDescription(context, index));
     }),
   );
-  const result = combineResults(results, `Filled ${members.length} new volumes.`);
+  const result = firstUnfinishedOrDone(results, `Filled ${members.length} new volumes.`);
   return result.isDone
     ? {
         ...result,
@@ -154,7 +154,7 @@ async function readOldAndRestoredVolumes(
 
 /** Compares the places of the new volumes with those of the old ones, and with the members' scheduling rules. */
 export const checkNewVolumePlacement: Step = async ({ kube, namespace, plan, status }) => {
-  const set = await kube.get<StatefulSet>(
+  const statefulSet = await kube.get<StatefulSet>(
     buildObjectPath('StatefulSet', namespace, plan.destination.volumes!.statefulSet.name),
   );
   const readVolumeNodeAffinity = async ({ name }: RecordedVolume): Promise<Location> =>
@@ -166,9 +166,10 @@ export const checkNewVolumePlacement: Step = async ({ kube, namespace, plan, sta
   const restoredLocations = await awaitAllBeforeRethrowing(
     status.volumes!.map((each) => readVolumeNodeAffinity(each.restored)),
   );
-  const placement = await Placement.read(kube, set);
+  const placement = await Placement.read(kube, statefulSet);
   const problem =
-    placement.findObstacle(restoredLocations) ?? placement.findLostSpread(oldLocations, restoredLocations);
+    placement.findUnschedulableReason(restoredLocations) ??
+    placement.describeReducedSpread(oldLocations, restoredLocations);
   if (problem === undefined)
     return doneResult('The members can start on the new volumes, which are as spread as the old ones.');
   throw new RestoreFailure(
@@ -215,8 +216,10 @@ async function moveVolumesWhileStopped(
   message: string,
   move: (member: MemberPlan, volumes: MemberVolumes) => Promise<StepResult>,
 ): Promise<StepResult> {
-  const stopResult = combineResults([await stopClients(context), await stopEtcd(context)], '');
-  return stopResult.isDone ? combineResults(await forEachMember(context, move), message) : stopResult;
+  const stopResult = firstUnfinishedOrDone([await stopClients(context), await stopEtcd(context)], '');
+  return stopResult.isDone
+    ? firstUnfinishedOrDone(await mapMembersConcurrently(context, move), message)
+    : stopResult;
 }
 
 /** The Job ends before the step times out, so that the status has the Job's diagnosis. */
@@ -240,22 +243,22 @@ export function createKeepUnusedVolumesStep(unused: 'old' | 'restored'): Step {
   return async (context) => {
     const { plan } = context;
     const role = unused === 'old' ? 'before' : 'restore';
-    const keptNames: string[] = [];
-    const results = await forEachMember(context, async ({ claim, claimSpec }, volumes) => {
+    const spareClaimNames: string[] = [];
+    const results = await mapMembersConcurrently(context, async ({ claim, claimSpec }, volumes) => {
       const volume = volumes[unused];
       if (volume === undefined) return doneResult('');
       const name = buildSpareClaimName(plan, claim, role);
-      keptNames.push(name);
+      spareClaimNames.push(name);
       return advanceVolumeBinding(context, volume.name, {
         metadata: { name, labels: buildSpareClaimLabels(plan, role) },
         spec: claimSpec,
       });
     });
-    const result = combineResults(
+    const result = firstUnfinishedOrDone(
       results,
-      keptNames.length === 0
+      spareClaimNames.length === 0
         ? 'There were no old volumes.'
-        : `The ${unused} data is kept in the claims ${keptNames.join(', ')}.`,
+        : `The ${unused} data is kept in the claims ${spareClaimNames.join(', ')}.`,
     );
     if (result.isDone) await resetReclaimPolicies(context);
     return result;
@@ -263,7 +266,7 @@ export function createKeepUnusedVolumesStep(unused: 'old' | 'restored'): Step {
 }
 
 /** Records the volumes that are left without a claim, because nothing else would ever delete them. */
-export const findReleasedVolumes: Step = async ({ kube, namespace, status }) => {
+export const recordReleasedVolumes: Step = async ({ kube, namespace, status }) => {
   const releasedVolumes: string[] = [];
   for (const name of listRecordedVolumeNames(status)) {
     const volume = await kube.find<Volume>(buildPersistentVolumePath(name));
@@ -304,7 +307,7 @@ async function resetReclaimPolicies(context: StepContext): Promise<void> {
   }
 }
 
-function forEachMember(
+function mapMembersConcurrently(
   { plan, status }: StepContext,
   act: (member: MemberPlan, volumes: MemberVolumes) => Promise<StepResult>,
 ): Promise<StepResult[]> {

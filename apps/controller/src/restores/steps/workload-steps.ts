@@ -4,7 +4,7 @@ import { type Destination, type Pause, type Scalable } from '../../resources/res
 import { findOwner } from '../../products/product-steps.ts';
 import { deletePod, forceDeleteIfStuckTerminating, isTerminatingOnLostNode } from './end-pods.ts';
 import {
-  combineResults,
+  firstUnfinishedOrDone,
   doneResult,
   awaitAllBeforeRethrowing,
   type Step,
@@ -28,7 +28,7 @@ export const stopClients: Step = async ({ kube, plan: { destination } }) => {
   const results = await awaitAllBeforeRethrowing(
     destination.clients.map((client) => stopWorkload(kube, client, 'client')),
   );
-  return combineResults(results, describeWorkloads('Stopped', destination.clients));
+  return firstUnfinishedOrDone(results, describeWorkloads('Stopped', destination.clients));
 };
 
 export const startClients: Step = async ({ kube, plan: { destination } }) => {
@@ -49,7 +49,7 @@ export const awaitClientsReady: Step = async ({ kube, run, plan: { destination }
       return isServing ? doneResult('') : waitingResult(`No pod of the ${kind} ${name} is ready.`);
     }),
   );
-  return combineResults(results, 'The clients are ready.');
+  return firstUnfinishedOrDone(results, 'The clients are ready.');
 };
 
 export const stopEtcd: Step = ({ kube, plan }) =>

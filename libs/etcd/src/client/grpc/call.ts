@@ -68,9 +68,9 @@ export function startCall(
     'user-agent': 'etcd-kloset',
     ...metadata,
   });
-  const prefix = Buffer.alloc(PREFIX_BYTES);
-  prefix.writeUInt32BE(request.length, 1);
-  responseStream.write(Buffer.concat([prefix, request]));
+  const lengthPrefix = Buffer.alloc(PREFIX_BYTES);
+  lengthPrefix.writeUInt32BE(request.length, 1);
+  responseStream.write(Buffer.concat([lengthPrefix, request]));
   if (staysOpen) responseStream.once('end', () => responseStream.end());
   else responseStream.end();
   return {

@@ -12,8 +12,8 @@ export async function* readMessages(
   maxBytes: number,
 ): AsyncGenerator<Buffer, void, undefined> {
   const parts = responseStream[Symbol.asyncIterator]();
-  const prefix = Buffer.alloc(PREFIX_BYTES);
-  let message = prefix;
+  const lengthPrefix = Buffer.alloc(PREFIX_BYTES);
+  let message = lengthPrefix;
   let filledBytes = 0;
   for (;;) {
     const nextPart = await parts.next().catch(() => undefined);
@@ -24,11 +24,11 @@ export async function* readMessages(
       offset += copiedBytes;
       filledBytes += copiedBytes;
       if (filledBytes < message.length) break;
-      if (message !== prefix) {
+      if (message !== lengthPrefix) {
         yield message;
-        message = prefix;
+        message = lengthPrefix;
       } else {
-        const length = parseLengthPrefix(prefix, maxBytes);
+        const length = parseLengthPrefix(lengthPrefix, maxBytes);
         if (offset + length > part.length) {
           message = Buffer.allocUnsafeSlow(length);
         } else {
@@ -41,11 +41,11 @@ export async function* readMessages(
   }
 }
 
-function parseLengthPrefix(prefix: Buffer, maxBytes: number): number {
-  const length = prefix.readUInt32BE(1);
-  if (prefix[0] === 0 && length <= maxBytes) return length;
+function parseLengthPrefix(lengthPrefix: Buffer, maxBytes: number): number {
+  const length = lengthPrefix.readUInt32BE(1);
+  if (lengthPrefix[0] === 0 && length <= maxBytes) return length;
   const [code, detail] =
-    prefix[0] === 0
+    lengthPrefix[0] === 0
       ? (['etcd.too-much', `a message of ${length} bytes`] as const)
       : (['etcd.bad-response', 'a compressed message'] as const);
   throw new EtcdError(code, `The gRPC stream cannot be read: it has ${detail}.`, {

@@ -34,14 +34,14 @@ export interface WatchResponse extends WithHeader {
  */
 export function encodeWatchRequest(from: bigint, fragments: boolean): Buffer {
   const everyKey = Buffer.from([0]);
-  const create = encodeMessage([
+  const createRequest = encodeMessage([
     [1, everyKey],
     [2, everyKey],
     [3, from],
     [4, true],
     [8, fragments],
   ]);
-  return encodeMessage([[1, create]]);
+  return encodeMessage([[1, createRequest]]);
 }
 
 export function decodeWatchResponse(message: Uint8Array): WatchResponse {

@@ -35,34 +35,38 @@ export const mutation: fc.Arbitrary<Mutation> = fc
   .map(
     (steps) => (bytes) =>
       steps.reduce<Buffer>(
-        (changed, [each, early]) =>
+        (changed, [each, isNearStart]) =>
           applyMutation(changed, {
             ...each,
-            at: early ? (each.at * 24) / Math.max(24, changed.length) : each.at,
+            at: isNearStart ? (each.at * 24) / Math.max(24, changed.length) : each.at,
           }),
         Buffer.from(bytes),
       ),
   );
 
 function applyMutation(bytes: Buffer, change: Step): Buffer {
-  const place = Math.min(bytes.length, Math.floor(change.at * bytes.length));
-  const before = bytes.subarray(0, place);
+  const offset = Math.min(bytes.length, Math.floor(change.at * bytes.length));
+  const leadingBytes = bytes.subarray(0, offset);
   switch (change.do) {
     case 'flip':
       return Buffer.concat([
-        before,
-        bytes.subarray(place, place + 1).map((b) => b ^ (1 << change.bit)),
-        bytes.subarray(place + 1),
+        leadingBytes,
+        bytes.subarray(offset, offset + 1).map((b) => b ^ (1 << change.bit)),
+        bytes.subarray(offset + 1),
       ]);
     case 'set':
-      return Buffer.concat([before, Buffer.of(change.value), bytes.subarray(place + 1)]);
+      return Buffer.concat([leadingBytes, Buffer.of(change.value), bytes.subarray(offset + 1)]);
     case 'insert':
-      return Buffer.concat([before, change.bytes, bytes.subarray(place)]);
+      return Buffer.concat([leadingBytes, change.bytes, bytes.subarray(offset)]);
     case 'remove':
-      return Buffer.concat([before, bytes.subarray(place + change.count)]);
+      return Buffer.concat([leadingBytes, bytes.subarray(offset + change.count)]);
     case 'cut':
-      return Buffer.from(before);
+      return Buffer.from(leadingBytes);
     case 'repeat':
-      return Buffer.concat([before, bytes.subarray(place, place + change.count), bytes.subarray(place)]);
+      return Buffer.concat([
+        leadingBytes,
+        bytes.subarray(offset, offset + change.count),
+        bytes.subarray(offset),
+      ]);
   }
 }

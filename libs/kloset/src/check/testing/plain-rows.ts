@@ -11,12 +11,12 @@ export interface PlainRow {
   readonly value: string | undefined;
 }
 
-/** Returns one row for each revision from `first` on, spread over five keys. Every seventh is a tombstone. */
-export function sampleRows(first: number, count: number): PlainRow[] {
+/** Returns one row for each revision from `firstRevision` on, spread over five keys. Every seventh is a tombstone. */
+export function sampleRows(firstRevision: number, count: number): PlainRow[] {
   return Array.from({ length: count }, (_, i) => ({
-    main: first + i,
-    key: `/registry/pods/${(first + i) % 5}`,
-    value: (first + i) % 7 === 0 ? undefined : `value of revision ${first + i}`,
+    main: firstRevision + i,
+    key: `/registry/pods/${(firstRevision + i) % 5}`,
+    value: (firstRevision + i) % 7 === 0 ? undefined : `value of revision ${firstRevision + i}`,
   }));
 }
 
@@ -32,7 +32,7 @@ export function encodeRawRows(rows: readonly PlainRow[]): RawRows {
 
 /** Builds the table columns for the rows. */
 export function buildRowColumns(rows: readonly PlainRow[], idKey: Uint8Array): RowColumns {
-  const hash = createRowHasher(idKey);
+  const hashRowInto = createRowHasher(idKey);
   const columns = newRowColumns(rows.length);
   const hashes = Buffer.from(columns.hash.buffer);
   rows.forEach((row, i) => {
@@ -41,7 +41,7 @@ export function buildRowColumns(rows: readonly PlainRow[], idKey: Uint8Array): R
     columns.length[i] = bytes.length;
     columns.tombstone[i] = row.value === undefined ? 1 : 0;
     columns.crc[i] = crc32c(bytes);
-    hash(bytes, 0, bytes.length, hashes, i * 16);
+    hashRowInto(bytes, 0, bytes.length, hashes, i * 16);
   });
   return { ...columns, count: rows.length };
 }
@@ -49,10 +49,10 @@ export function buildRowColumns(rows: readonly PlainRow[], idKey: Uint8Array): R
 export function encodeRow({ main, key, value }: PlainRow): Buffer {
   const out = Buffer.allocUnsafe(128 + key.length + (value?.length ?? 0));
   const keySize = writeRevisionKey(out, 0, main, 0, value === undefined);
-  const numbers =
+  const keyValueFields =
     value === undefined
       ? { createRevision: 0, modRevision: 0, version: 0, lease: 0n }
       : { createRevision: main, modRevision: main, version: 1, lease: 0n };
-  const end = writeKeyValue(out, keySize, Buffer.from(key), numbers, Buffer.from(value ?? ''));
+  const end = writeKeyValue(out, keySize, Buffer.from(key), keyValueFields, Buffer.from(value ?? ''));
   return out.subarray(0, end);
 }

@@ -42,48 +42,52 @@ const META = {
 };
 
 /** Writes a complete snapshot, as a backup would. */
-export async function putSnapshot(test: TestStore, options: PutSnapshotOptions): Promise<SnapshotParts> {
-  const { store, ring } = test;
+export async function putSnapshot(testStore: TestStore, options: PutSnapshotOptions): Promise<SnapshotParts> {
+  const { store, ring } = testStore;
   const cluster = clusterByName(store, ring, options.cluster);
   await ensureClusterConfigObject(cluster, options.cluster, [], options.time);
 
   const sections: TableSection[] = [];
   for (const rows of options.chunks) sections.push(await putRows(cluster, rows));
-  const changed = sections.map((section) => options.changeSection?.(section) ?? section);
-  const table = encryptTable(cluster, changed);
+  const changedSections = sections.map((section) => options.changeSection?.(section) ?? section);
+  const table = encryptTable(cluster, changedSections);
   await store.storage.put(tableName(cluster.id, table.digest), table.parts);
-  const meta = await putChunk(cluster, 'buckets', encodeBucketsPayload([META]));
-  const attached = options.attachment === undefined ? [] : [await putAttachment(cluster, options.attachment)];
+  const metaBucketChunk = await putChunk(cluster, 'buckets', encodeBucketsPayload([META]));
+  const storedAttachments =
+    options.attachment === undefined ? [] : [await putAttachment(cluster, options.attachment)];
 
   const rowChunks = [
     ...(options.kept?.map.rowChunks ?? []),
-    ...sections.map(({ columns: _, ...section }, place): RowChunk => ({
+    ...sections.map(({ columns: _, ...section }, sectionIndex): RowChunk => ({
       ...section,
       table: table.digest,
-      section: place,
+      section: sectionIndex,
       live: undefined,
     })),
   ];
   const tables = [...(options.kept?.map.tables ?? []), { digest: table.digest, size: table.size }];
-  const map: SnapshotMap = { rowChunks, tables, bucketChunks: [meta] };
+  const map: SnapshotMap = { rowChunks, tables, bucketChunks: [metaBucketChunk] };
   const needs: NeededObject[] = [
     ...rowChunks.map(({ digest, objectSize }) => ({ kind: 'chunk' as const, digest, size: objectSize })),
-    ...[meta, ...attached.map(({ object }) => object)].map((each) => ({ kind: 'chunk' as const, ...each })),
+    ...[metaBucketChunk, ...storedAttachments.map(({ object }) => object)].map((each) => ({
+      kind: 'chunk' as const,
+      ...each,
+    })),
     ...tables.map((each) => ({ kind: 'table' as const, ...each })),
   ];
   const rows = [
     ...(options.kept === undefined ? [] : rowsBySnapshot.get(options.kept)!),
     ...options.chunks.flat(),
   ];
-  const summary = buildSummary(options, rows, attached);
+  const summary = buildSummary(options, rows, storedAttachments);
   const parts = { cluster, summary, map, needs, sections };
-  const final = options.change?.(parts) ?? parts;
-  rowsBySnapshot.set(final, rows);
+  const finalParts = options.change?.(parts) ?? parts;
+  rowsBySnapshot.set(finalParts, rows);
   await store.storage.put(
-    snapshotRecordName(cluster.id, final.summary.id),
-    encryptRecord(ring, cluster.id, final.summary, final.map, final.needs),
+    snapshotRecordName(cluster.id, finalParts.summary.id),
+    encryptRecord(ring, cluster.id, finalParts.summary, finalParts.map, finalParts.needs),
   );
-  return final;
+  return finalParts;
 }
 
 /** The rows of each snapshot written so far, for later snapshots that include them. */
@@ -99,7 +103,7 @@ async function putRows(cluster: Cluster, rows: readonly PlainRow[]): Promise<Tab
     plainBytes: rows.reduce((sum, row) => sum + encodeRow(row).length, 0),
     firstMain: rows[0]!.main,
     firstSub: 0,
-    columns: encodeColumns(buildRowColumns(rows, ring.idKey(id, ring.epoch)), 0, rows.length),
+    columns: encodeColumns(buildRowColumns(rows, ring.rowHashKey(id, ring.epoch)), 0, rows.length),
   };
 }
 
@@ -123,14 +127,14 @@ async function putAttachment(cluster: Cluster, text: string) {
 function buildSummary(
   { cluster, time, chunks }: PutSnapshotOptions,
   rows: readonly PlainRow[],
-  attached: Awaited<ReturnType<typeof putAttachment>>[],
+  storedAttachments: Awaited<ReturnType<typeof putAttachment>>[],
 ): SnapshotSummary {
   const encoded = rows.map(encodeRow);
   const bytes = encoded.reduce((sum, { length }) => sum + length, 0);
-  const status = new StatusHash().addBucket(Buffer.from('key'));
-  for (const row of encoded) status.addRowByCrc(crc32c(row), row.length);
-  status.addBucket(META.name);
-  for (const { key, value } of META.rows) status.addRow(key, value);
+  const statusHasher = new StatusHash().addBucket(Buffer.from('key'));
+  for (const row of encoded) statusHasher.addRowByCrc(crc32c(row), row.length);
+  statusHasher.addBucket(META.name);
+  for (const { key, value } of META.rows) statusHasher.addRow(key, value);
   return {
     format: 1,
     id: newTimestampedId(time),
@@ -147,7 +151,7 @@ function buildSummary(
       { name: 'key', rows: rows.length, bytes, sequence: '0' },
       { name: 'meta', rows: 1, bytes: 5, sequence: '3' },
     ],
-    statusHash: status.value(),
+    statusHash: statusHasher.value(),
     stream: { bytes: 0, sha256: '' },
     bytes: { stream: 0, added: 0 },
     chunks: { new: chunks.length + 1, total: chunks.length + 1 },
@@ -164,7 +168,11 @@ function buildSummary(
     ],
     proof: 'proven',
     labels: {},
-    attachments: attached.map(({ object, ...file }) => ({ ...file, mode: 0o600, chunks: [object.digest] })),
+    attachments: storedAttachments.map(({ object, ...file }) => ({
+      ...file,
+      mode: 0o600,
+      chunks: [object.digest],
+    })),
     warnings: [],
     durationMs: 1,
     tool: { name: 'etcd-kloset', version: '0.1.0' },

@@ -17,10 +17,10 @@ export async function makeTestStore<S extends Storage = Storage>(
 ): Promise<TestStore & { readonly storage: S }> {
   const folder = await mkdtemp(path.join(tmpdir(), 'kloset-check-'));
   const storage = wrap(await openStorage(folder));
-  const made = await newStore(storage);
+  const createdStore = await newStore(storage);
   const remove = async (): Promise<void> => {
     await storage.close();
     await rm(folder, { recursive: true });
   };
-  return { ...made, folder, storage, remove };
+  return { ...createdStore, folder, storage, remove };
 }

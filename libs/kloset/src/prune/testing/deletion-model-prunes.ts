@@ -32,118 +32,144 @@ import {
 } from './deletion-model-state.ts';
 
 /** Models a prune. */
-export function pruneStep(rule: Safeguards, state: State, at: number, visit: Visit): void {
-  const name = `prune ${PRUNES.indexOf(at) + 1}`;
-  const [seen, target, age, announced] = [SEEN, TARGET, AGE, ANNOUNCED].map((each) => state[at + each]!);
-  const step = (label: string, to: number, change?: (next: State) => void): void =>
+export function visitPruneSteps(
+  safeguards: Safeguards,
+  state: State,
+  actorOffset: number,
+  visit: Visit,
+): void {
+  const name = `prune ${PRUNES.indexOf(actorOffset) + 1}`;
+  const [seenRecordsMask, recordsToDeleteMask, listingAge, announcementAge] = [
+    SEEN,
+    TARGET,
+    AGE,
+    ANNOUNCED,
+  ].map((each) => state[actorOffset + each]!);
+  const visitStep = (label: string, nextStep: number, change?: (next: State) => void): void =>
     visit(`${name} ${label}`, (next) => {
-      next[at] = to;
+      next[actorOffset] = nextStep;
       change?.(next);
-      if (to === DONE) next.fill(0, at + 1, at + 7);
+      if (nextStep === DONE) next.fill(0, actorOffset + 1, actorOffset + 7);
     });
   const putOnDeletionList = (next: State): void => {
-    if (rule.listsFirst || next[LIST] === NEVER) next[LIST] = 0;
+    if (safeguards.listsFirst || next[LIST] === NEVER) next[LIST] = 0;
     if (next[OLDEST] === NEVER) next[OLDEST] = 0;
     next[NEWS] = 0;
   };
-  const announce = (): void =>
-    step('announces the records that go', rule.marksAgain ? 3 : 4, (next) => {
+  const announceWithDeletionList = (): void =>
+    visitStep('announces the records that go', safeguards.marksAgain ? 3 : 4, (next) => {
       putOnDeletionList(next);
-      next[at + ANNOUNCED] = 0;
-      next[at + SEEN_LIST] = 0;
+      next[actorOffset + ANNOUNCED] = 0;
+      next[actorOffset + SEEN_LIST] = 0;
     });
   const readRecords = (): void =>
-    step('looks at the records', 7, (next) => {
-      next[at + SEEN] = next[RECORDS]!;
-      next[at + AGE] = 0;
+    visitStep('looks at the records', 7, (next) => {
+      next[actorOffset + SEEN] = next[RECORDS]!;
+      next[actorOffset + AGE] = 0;
     });
-  const finishStep = (): void =>
-    step('lists what is not listed', DONE, (next) => {
-      if (next[OBJECT] === 1 && next[at + SEEN] === 0 && next[at + SEEN_LIST] === NEVER)
+  const updateListsAndFinish = (): void =>
+    visitStep('lists what is not listed', DONE, (next) => {
+      if (next[OBJECT] === 1 && next[actorOffset + SEEN] === 0 && next[actorOffset + SEEN_LIST] === NEVER)
         putOnDeletionList(next);
       // Remove obsolete lists, whose object is gone or needed again.
-      const isRecent = next[at + IDLE]! > 0 && next[at + IDLE]! <= BACKUP + 1;
-      if (isRecent && (next[OBJECT] === 0 || next[at + SEEN] !== 0)) {
+      const canDeleteObsoleteLists = next[actorOffset + IDLE]! > 0 && next[actorOffset + IDLE]! <= BACKUP + 1;
+      if (canDeleteObsoleteLists && (next[OBJECT] === 0 || next[actorOffset + SEEN] !== 0)) {
         next[OLDEST] = next[LIST]! < GRACE ? next[LIST]! : NEVER;
         if (next[LIST] === GRACE) next[LIST] = NEVER;
       }
     });
-  const isDue = seen === 0 && state[at + SEEN_LIST] !== NEVER && state[at + SEEN_LIST]! >= GRACE;
+  const isDue =
+    seenRecordsMask === 0 &&
+    state[actorOffset + SEEN_LIST] !== NEVER &&
+    state[actorOffset + SEEN_LIST]! >= GRACE;
   const deleteObject = (): void => {
-    if (!isDue) finishStep();
-    else if (age! > LOOK) readRecords();
-    else if (rule.looksAgain && announced! > AT_WORK) beginDeletion();
+    if (!isDue) updateListsAndFinish();
+    else if (listingAge! > LOOK) readRecords();
+    else if (safeguards.looksAgain && announcementAge! > AT_WORK) beginDeletion();
     else
-      step('deletes the object', rule.listsStay ? DONE : 9, (next) => {
+      visitStep('deletes the object', safeguards.listsStay ? DONE : 9, (next) => {
         next[OBJECT] = 0;
       });
   };
-  const deleteFlag = (flag: number, to: number): void =>
-    step(`deletes flag ${flag}`, to, (next) => {
+  const deleteFlag = (flag: number, nextStep: number): void =>
+    visitStep(`deletes flag ${flag}`, nextStep, (next) => {
       next[flag] = NEVER;
-      next[at + ANNOUNCED] = 0;
+      next[actorOffset + ANNOUNCED] = 0;
     });
   const beginDeletion = (): void => {
     // The model omits the rule that spares the objects of recent parents, because safety does not depend on it.
-    if (state[FULL] === 1 && seen === 0 && state[OBJECT] === 1) deleteFlag(DATA_FLAG, 13);
-    if (!isDue) finishStep();
-    else if (!rule.looksAgain) deleteObject();
+    if (state[FULL] === 1 && seenRecordsMask === 0 && state[OBJECT] === 1) deleteFlag(DATA_FLAG, 13);
+    if (!isDue) updateListsAndFinish();
+    else if (!safeguards.looksAgain) deleteObject();
     else
-      step('announces that it deletes', 6, (next) => {
-        next[NEWS] = next[at + ANNOUNCED] = 0;
+      visitStep('announces that it deletes', 6, (next) => {
+        next[NEWS] = next[actorOffset + ANNOUNCED] = 0;
       });
   };
-  const removeRecord = (to = 4): void => {
-    const each = SNAPSHOTS.find((one) => (target! & one) !== 0);
-    if (each === undefined) beginDeletion();
+  const removeRecord = (nextStep = 4): void => {
+    const snapshotBit = SNAPSHOTS.find((one) => (recordsToDeleteMask! & one) !== 0);
+    if (snapshotBit === undefined) beginDeletion();
     else
-      step(`removes ${each}`, to, (next) => {
-        for (const place of [RECORDS, FORGOTTEN, ACKNOWLEDGED, at + SEEN, at + TARGET]) next[place]! &= ~each;
+      visitStep(`removes ${snapshotBit}`, nextStep, (next) => {
+        for (const fieldOffset of [
+          RECORDS,
+          FORGOTTEN,
+          ACKNOWLEDGED,
+          actorOffset + SEEN,
+          actorOffset + TARGET,
+        ])
+          next[fieldOffset]! &= ~snapshotBit;
       });
   };
   const announceRecords = (): void => {
-    announce();
+    announceWithDeletionList();
     if (state[FULL] === 1) deleteFlag(RECORD_FLAG, 10);
   };
-  const readMarkers = (to: number): void =>
-    step('reads the marks again', to, (next) => {
-      next[at + TARGET]! &= next[FORGOTTEN]! & ~next[PINNED]!;
+  const readMarkers = (nextStep: number): void =>
+    visitStep('reads the marks again', nextStep, (next) => {
+      next[actorOffset + TARGET]! &= next[FORGOTTEN]! & ~next[PINNED]!;
     });
   const steps: Record<number, () => void> = {
     // A listing is sorted by name, so the deletion lists come before the records.
     0: () =>
-      step('sees the lists', 1, (next) => {
-        next[at + SEEN_LIST] = next[LIST]!;
-        next[at + IDLE] = Number(next[OLDEST] === GRACE && next[NEWS] === SETTLED);
+      visitStep('sees the lists', 1, (next) => {
+        next[actorOffset + SEEN_LIST] = next[LIST]!;
+        next[actorOffset + IDLE] = Number(next[OLDEST] === GRACE && next[NEWS] === SETTLED);
       }),
     1: () =>
-      step('sees the records', 2, (next) => {
-        next[at + SEEN] = next[RECORDS]!;
-        next[at + TARGET] = next[RECORDS]! & next[FORGOTTEN]! & ~next[PINNED]!;
-        next[at + AGE] = 0;
+      visitStep('sees the records', 2, (next) => {
+        next[actorOffset + SEEN] = next[RECORDS]!;
+        next[actorOffset + TARGET] = next[RECORDS]! & next[FORGOTTEN]! & ~next[PINNED]!;
+        next[actorOffset + AGE] = 0;
       }),
-    2: () => (target !== 0 && rule.listsFirst ? announceRecords() : removeRecord()),
+    2: () => (recordsToDeleteMask !== 0 && safeguards.listsFirst ? announceRecords() : removeRecord()),
     3: () => readMarkers(4),
-    4: () => (target !== 0 && rule.listsFirst && announced! > AT_WORK ? announceRecords() : removeRecord()),
+    4: () =>
+      recordsToDeleteMask !== 0 && safeguards.listsFirst && announcementAge! > AT_WORK
+        ? announceRecords()
+        : removeRecord(),
     6: readRecords,
-    7: () => step('looks at the lists', 8, (next) => void (next[at + SEEN_LIST] = next[LIST]!)),
+    7: () => visitStep('looks at the lists', 8, (next) => void (next[actorOffset + SEEN_LIST] = next[LIST]!)),
     8: deleteObject,
     9: () =>
-      step('deletes the list', DONE, (next) => {
+      visitStep('deletes the list', DONE, (next) => {
         if (next[OBJECT] === 0) next[LIST] = next[OLDEST] = NEVER;
       }),
     // The remaining steps follow the deletion of an idle flag.
     10: () =>
-      step('looks for old lists', 11, (next) => {
-        if (rule.noOldList && next[LIST] !== NEVER && next[LIST]! >= YOUNG - AT_WORK) next[at + TARGET] = 0;
+      visitStep('looks for old lists', 11, (next) => {
+        if (safeguards.noOldList && next[LIST] !== NEVER && next[LIST]! >= YOUNG - AT_WORK)
+          next[actorOffset + TARGET] = 0;
       }),
     11: () => readMarkers(12),
-    12: () => (target !== 0 && announced! > AT_WORK ? announceRecords() : removeRecord(12)),
-    13: () => step('looks at the records', 14, (next) => void (next[at + SEEN] = next[RECORDS]!)),
+    12: () =>
+      recordsToDeleteMask !== 0 && announcementAge! > AT_WORK ? announceRecords() : removeRecord(12),
+    13: () =>
+      visitStep('looks at the records', 14, (next) => void (next[actorOffset + SEEN] = next[RECORDS]!)),
     14: () =>
-      seen !== 0 || announced! > AT_WORK
+      seenRecordsMask !== 0 || announcementAge! > AT_WORK
         ? beginDeletion()
-        : step('deletes the object early', DONE, (next) => void (next[OBJECT] = 0)),
+        : visitStep('deletes the object early', DONE, (next) => void (next[OBJECT] = 0)),
   };
-  steps[state[at]!]?.();
+  steps[state[actorOffset]!]?.();
 }

@@ -36,15 +36,15 @@ import {
  * Models a backup in every release: it reuses the object if an existing record needs it, and commits within
  * `BACKUP`.
  */
-export function backupStep(
-  rule: Safeguards,
+export function visitBackupSteps(
+  safeguards: Safeguards,
   state: State,
   actor: number,
   snapshot: number,
   visit: Visit,
 ): void {
   const name = `backup ${snapshot}`;
-  const isSettled = (parent: number): boolean =>
+  const hasOldEnoughRecord = (parent: number): boolean =>
     (state[RECORDS]! & parent) !== 0 && state[RECORD_AGES + SNAPSHOTS.indexOf(parent)]! >= SETTLED;
   const parent = state[actor + TARGET]!;
   if (state[actor] === 0 && state[OBJECT] === 1) {
@@ -53,12 +53,12 @@ export function backupStep(
   } else if (state[actor] === 1 && state[actor + AGE]! <= BACKUP) {
     visit(`${name} puts its record`, (next) => {
       putRecord(next, snapshot);
-      next.set([VERIFY, 0, isSettled(parent) ? parent : 0], actor);
-      if (state[FULL] === 0) acknowledge(next, actor, snapshot);
+      next.set([VERIFY, 0, hasOldEnoughRecord(parent) ? parent : 0], actor);
+      if (state[FULL] === 0) acknowledgeAndFinish(next, actor, snapshot);
     });
-  } else if (state[actor] === VERIFY && (isSettled(parent) || !rule.settledParent)) {
-    visit(`${name} looks`, (next) => acknowledge(next, actor, snapshot));
-  } else verifyStep(rule, state, actor, snapshot, visit);
+  } else if (state[actor] === VERIFY && (hasOldEnoughRecord(parent) || !safeguards.settledParent)) {
+    visit(`${name} looks`, (next) => acknowledgeAndFinish(next, actor, snapshot));
+  } else visitVerifySteps(safeguards, state, actor, snapshot, visit);
 }
 
 /** The steps of a backup or a copy after it has written its record. */
@@ -69,22 +69,28 @@ function putRecord(next: State, snapshot: number): void {
   if (next[FULL] === 1) next[RECORD_AGES + SNAPSHOTS.indexOf(snapshot)] = 0;
 }
 
-function acknowledge(next: State, actor: number, snapshot: number): void {
+function acknowledgeAndFinish(next: State, actor: number, snapshot: number): void {
   if (next[OBJECT] === 1) next[ACKNOWLEDGED]! |= snapshot & next[RECORDS]!;
   next.set(actor === COPY ? [DONE, 0] : [DONE, 0, 0], actor);
 }
 
-/** Models `listObjectsAfterCommit`. The actor's timer began when it wrote its record. */
-function verifyStep(rule: Safeguards, state: State, actor: number, snapshot: number, visit: Visit): void {
+/** Models `waitForPrunesAndListObjects`. The actor's timer began when it wrote its record. */
+function visitVerifySteps(
+  safeguards: Safeguards,
+  state: State,
+  actor: number,
+  snapshot: number,
+  visit: Visit,
+): void {
   const flagAge = state[DATA_FLAG] === NEVER ? 0 : state[DATA_FLAG]!;
   const age = state[actor + AGE]!;
-  if (state[actor] === VERIFY && rule.dataFlag && flagAge < SETTLED)
+  if (state[actor] === VERIFY && safeguards.dataFlag && flagAge < SETTLED)
     visit(`${snapshot} waits for the flag`, (next) => next.set([WAIT, Math.max(age, flagAge)], actor));
   else if (state[actor] === VERIFY || (state[actor] === WAIT && age >= SETTLED))
-    visit(`${snapshot} looks`, (next) => acknowledge(next, actor, snapshot));
+    visit(`${snapshot} looks`, (next) => acknowledgeAndFinish(next, actor, snapshot));
 }
 
-export function copyStep(rule: Safeguards, state: State, visit: Visit): void {
+export function visitCopySteps(safeguards: Safeguards, state: State, visit: Visit): void {
   const age = state[COPY + AGE]!;
   const copyMissingObject = (): void =>
     visit('copy carries what is not there', (next) => {
@@ -94,10 +100,10 @@ export function copyStep(rule: Safeguards, state: State, visit: Visit): void {
   const steps: Record<number, () => void> = {
     0: () =>
       visit('copy reads the lists', (next) => {
-        const isOld = next[OLDEST] !== NEVER && next[OLDEST]! >= YOUNG;
-        const isAtWork = next[NEWS]! < SETTLED;
-        if (isOld) next[LIST] = next[NEWS] = 0;
-        next.set([isOld && isAtWork ? 1 : 2, 0], COPY);
+        const hasOldDeletionList = next[OLDEST] !== NEVER && next[OLDEST]! >= YOUNG;
+        const isPruneRunning = next[NEWS]! < SETTLED;
+        if (hasOldDeletionList) next[LIST] = next[NEWS] = 0;
+        next.set([hasOldDeletionList && isPruneRunning ? 1 : 2, 0], COPY);
       }),
     1: () => (age < SETTLED ? undefined : copyMissingObject()),
     2: copyMissingObject,
@@ -110,14 +116,14 @@ export function copyStep(rule: Safeguards, state: State, visit: Visit): void {
           }),
   };
   if (state[COPY] !== 0 || (state[RECORDS]! & COPIED) === 0) steps[state[COPY]!]?.();
-  verifyStep(rule, state, COPY, COPIED, visit);
+  visitVerifySteps(safeguards, state, COPY, COPIED, visit);
 }
 
 /**
  * Models a copy without the `copySpares` safeguard: it writes the record first and reads the lists
  * afterwards.
  */
-export function unsafeCopyStep(state: State, visit: Visit): void {
+export function visitUnsafeCopySteps(state: State, visit: Visit): void {
   const finishStep = (next: State): void => {
     if (next[OBJECT] === 1) next[ACKNOWLEDGED]! |= COPIED & next[RECORDS]!;
     next.set([DONE, 0], COPY);
@@ -140,8 +146,9 @@ export function unsafeCopyStep(state: State, visit: Visit): void {
       }),
     3: () =>
       visit('copy reads the lists', (next) => {
-        const isSpared = (next[RECORDS]! & OLD) !== 0;
-        if (next[LIST] !== NEVER && next[LIST]! >= GRACE - SETTLED && !isSpared) next.set([4, 0], COPY);
+        const isNeededByOldRecord = (next[RECORDS]! & OLD) !== 0;
+        if (next[LIST] !== NEVER && next[LIST]! >= GRACE - SETTLED && !isNeededByOldRecord)
+          next.set([4, 0], COPY);
         else {
           next[ACKNOWLEDGED]! |= COPIED & next[RECORDS]!;
           next.set([DONE, 0], COPY);
@@ -153,27 +160,33 @@ export function unsafeCopyStep(state: State, visit: Visit): void {
 }
 
 /** Models `forget --undo` and `pin`. */
-export function undoOrPinStep(rule: Safeguards, state: State, actor: number, visit: Visit): void {
+export function visitUndoOrPinSteps(safeguards: Safeguards, state: State, actor: number, visit: Visit): void {
   const name = actor === UNDO ? 'undo' : 'pin';
   if (state[actor] === 0) {
-    const open = state[RECORDS]! & (actor === UNDO ? state[FORGOTTEN]! : 15);
+    const eligibleSnapshotsMask = state[RECORDS]! & (actor === UNDO ? state[FORGOTTEN]! : 15);
     for (const each of SNAPSHOTS) {
-      if ((open & each) === 0) continue;
+      if ((eligibleSnapshotsMask & each) === 0) continue;
       visit(`${name} ${each}`, (next) => {
         if (actor === UNDO) next[FORGOTTEN]! &= ~each;
         else next[PINNED]! |= each;
-        next.set([rule.marksAgain ? 1 : 3, 0, each], actor);
+        next.set([safeguards.marksAgain ? 1 : 3, 0, each], actor);
       });
     }
   } else if (state[actor] === 1) {
     visit(`${name} reads the lists`, (next) => {
       // The lists name the snapshots whose records are being deleted.
-      const going = PRUNES.filter(
+      const prunesDeletingTarget = PRUNES.filter(
         (prune) => [3, 4].includes(next[prune]!) && (next[prune + TARGET]! & next[actor + TARGET]!) !== 0,
       );
       const flagAge = next[RECORD_FLAG] === NEVER ? 0 : next[RECORD_FLAG]!;
       next.set(
-        [2, Math.min(rule.recordFlag ? flagAge : SETTLED, ...going.map((prune) => next[prune + ANNOUNCED]!))],
+        [
+          2,
+          Math.min(
+            safeguards.recordFlag ? flagAge : SETTLED,
+            ...prunesDeletingTarget.map((prune) => next[prune + ANNOUNCED]!),
+          ),
+        ],
         actor,
       );
     });

@@ -1,4 +1,4 @@
-import { pruneStep } from './deletion-model-prunes.ts';
+import { visitPruneSteps } from './deletion-model-prunes.ts';
 import {
   ACKNOWLEDGED,
   AGE,
@@ -41,7 +41,12 @@ import {
   type Visit,
   YOUNG,
 } from './deletion-model-state.ts';
-import { backupStep, copyStep, undoOrPinStep, unsafeCopyStep } from './deletion-model-writers.ts';
+import {
+  visitBackupSteps,
+  visitCopySteps,
+  visitUndoOrPinSteps,
+  visitUnsafeCopySteps,
+} from './deletion-model-writers.ts';
 
 /**
  * A model checker for the deletion protocol (docs/reference/store-format.md, "Deletion protocol"). The model
@@ -62,31 +67,32 @@ interface Reached {
 
 /** @returns the steps that lead to data loss, if there are any, and the number of states explored */
 export function searchForLoss(
-  rule: Safeguards,
-  cast: Scenario,
+  safeguards: Safeguards,
+  scenario: Scenario,
 ): { readonly loss?: readonly string[]; readonly states: number } {
-  const known = new StateSet();
-  const open: Reached[] = [];
-  const add = (state: State, label: string, before: Reached | undefined): void => {
+  const visitedStates = new StateSet();
+  const unexploredNodes: Reached[] = [];
+  const enqueueIfNew = (state: State, label: string, before: Reached | undefined): void => {
     sortSymmetricActors(state);
-    if (known.add(state)) open.push({ state, label, before });
+    if (visitedStates.add(state)) unexploredNodes.push({ state, label, before });
   };
-  for (const [label, state] of initialStates(cast)) add(state, label, undefined);
-  for (let at = open.pop(); at !== undefined; at = open.pop()) {
-    const { state } = at;
-    let loss: string | undefined;
-    visitNextStates(rule, state, (label, change) => {
+  for (const [label, state] of initialStates(scenario)) enqueueIfNew(state, label, undefined);
+  for (let node = unexploredNodes.pop(); node !== undefined; node = unexploredNodes.pop()) {
+    const { state } = node;
+    let lossStepLabel: string | undefined;
+    visitNextStates(safeguards, state, (label, change) => {
       const next = Buffer.from(state);
       change(next);
-      if (isDataLost(next)) loss ??= label;
-      else add(next, label, at);
+      if (isDataLost(next)) lossStepLabel ??= label;
+      else enqueueIfNew(next, label, node);
     });
-    if (loss === undefined) continue;
-    const path = [loss];
-    for (let each: Reached | undefined = at; each !== undefined; each = each.before) path.unshift(each.label);
-    return { loss: path, states: known.size };
+    if (lossStepLabel === undefined) continue;
+    const path = [lossStepLabel];
+    for (let each: Reached | undefined = node; each !== undefined; each = each.before)
+      path.unshift(each.label);
+    return { loss: path, states: visitedStates.size };
   }
-  return { states: known.size };
+  return { states: visitedStates.size };
 }
 
 /**
@@ -95,39 +101,39 @@ export function searchForLoss(
  */
 class StateSet {
   size = 0;
-  #places = new Uint32Array(2 * 2 ** 16);
+  #slots = new Uint32Array(2 * 2 ** 16);
 
   /** @returns whether it is new */
   add(state: State): boolean {
-    let [one, other] = [0x811c9dc5, 0x9e3779b9];
+    let [hashA, hashB] = [0x811c9dc5, 0x9e3779b9];
     for (const byte of state) {
-      one = Math.imul(one ^ byte, 0x01000193);
-      other = Math.imul(other ^ byte, 0x85ebca6b);
-      other ^= other >>> 15;
+      hashA = Math.imul(hashA ^ byte, 0x01000193);
+      hashB = Math.imul(hashB ^ byte, 0x85ebca6b);
+      hashB ^= hashB >>> 15;
     }
-    if (this.size * 3 > this.#places.length) this.#grow();
-    const isNew = this.#put(one ^ (one >>> 13), other | 1);
+    if (this.size * 3 > this.#slots.length) this.#grow();
+    const isNew = this.#insertHashIfNew(hashA ^ (hashA >>> 13), hashB | 1);
     if (isNew) this.size++;
     return isNew;
   }
 
-  #put(one: number, other: number): boolean {
-    const places = this.#places;
-    const mask = places.length / 2 - 1;
-    for (let place = (one ^ Math.imul(other, 0xc2b2ae35)) & mask; ; place = (place + 1) & mask) {
-      if (places[2 * place + 1] === 0) {
-        places.set([one, other], 2 * place);
+  #insertHashIfNew(hashA: number, hashB: number): boolean {
+    const slots = this.#slots;
+    const mask = slots.length / 2 - 1;
+    for (let slot = (hashA ^ Math.imul(hashB, 0xc2b2ae35)) & mask; ; slot = (slot + 1) & mask) {
+      if (slots[2 * slot + 1] === 0) {
+        slots.set([hashA, hashB], 2 * slot);
         return true;
       }
-      if (places[2 * place] === one >>> 0 && places[2 * place + 1] === other >>> 0) return false;
+      if (slots[2 * slot] === hashA >>> 0 && slots[2 * slot + 1] === hashB >>> 0) return false;
     }
   }
 
   #grow(): void {
-    const before = this.#places;
-    this.#places = new Uint32Array(2 * before.length);
-    for (let at = 0; at < before.length; at += 2) {
-      if (before[at + 1] !== 0) this.#put(before[at]!, before[at + 1]!);
+    const oldSlots = this.#slots;
+    this.#slots = new Uint32Array(2 * oldSlots.length);
+    for (let at = 0; at < oldSlots.length; at += 2) {
+      if (oldSlots[at + 1] !== 0) this.#insertHashIfNew(oldSlots[at]!, oldSlots[at + 1]!);
     }
   }
 }
@@ -137,9 +143,9 @@ function sortSymmetricActors(state: State): void {
   const [first, second] = PRUNES as [number, number];
   const size = second - first;
   if (state.compare(state, second, second + size, first, second) <= 0) return;
-  const one = Buffer.from(state.subarray(first, second));
+  const firstPruneState = Buffer.from(state.subarray(first, second));
   state.copyWithin(first, second, second + size);
-  state.set(one, second);
+  state.set(firstPruneState, second);
 }
 
 /**
@@ -157,30 +163,33 @@ function isDataLost(state: State): boolean {
  * The object always exists initially. The states vary in which record needs it and in the age of its deletion
  * list.
  */
-function* initialStates(cast: Scenario): Generator<[string, State]> {
+function* initialStates(scenario: Scenario): Generator<[string, State]> {
   for (const records of [0, OLD, COPIED]) {
-    for (const list of [NEVER, YOUNG, GRACE]) {
+    for (const deletionListAge of [NEVER, YOUNG, GRACE]) {
       const state = Buffer.alloc(SIZE);
-      state.set([1, list, list, SETTLED, records, 0, 0, records]);
+      state.set([1, deletionListAge, deletionListAge, SETTLED, records, 0, 0, records]);
       state.fill(SETTLED, RECORD_FLAG, FULL);
-      state[FULL] = Number(cast.full === true);
-      const { backups = 0, prunes } = cast;
-      const absent = [
-        ...(cast.forget === true ? [] : [FORGET]),
-        ...(cast.copy === true ? [] : [COPY]),
-        ...(cast.undo === true ? [] : [UNDO]),
-        ...(cast.pin === true ? [] : [PIN]),
+      state[FULL] = Number(scenario.full === true);
+      const { backups = 0, prunes } = scenario;
+      const absentActors = [
+        ...(scenario.forget === true ? [] : [FORGET]),
+        ...(scenario.copy === true ? [] : [COPY]),
+        ...(scenario.undo === true ? [] : [UNDO]),
+        ...(scenario.pin === true ? [] : [PIN]),
         ...BACKUPS.slice(backups),
         ...PRUNES.slice(prunes),
       ];
-      for (const actor of absent) state[actor] = DONE;
-      yield [`records ${records}, listed ${list === NEVER ? 'never' : `${list} ago`}`, state];
+      for (const actor of absentActors) state[actor] = DONE;
+      yield [
+        `records ${records}, listed ${deletionListAge === NEVER ? 'never' : `${deletionListAge} ago`}`,
+        state,
+      ];
     }
   }
 }
 
-function visitNextStates(rule: Safeguards, state: State, visit: Visit): void {
-  timeStep(rule, state, visit);
+function visitNextStates(safeguards: Safeguards, state: State, visit: Visit): void {
+  visitTimeSteps(safeguards, state, visit);
   if (state[FORGET] === 0) {
     for (const each of SNAPSHOTS) {
       if ((state[RECORDS]! & each) === 0 || (state[PINNED]! & each) !== 0) continue;
@@ -193,42 +202,43 @@ function visitNextStates(rule: Safeguards, state: State, visit: Visit): void {
   }
   for (const flag of [RECORD_FLAG, DATA_FLAG]) {
     if (state[flag] === NEVER)
-      visit('a flag is written again', (next) => void (next[flag] = rule.newFlagCounts ? 0 : SETTLED));
+      visit('a flag is written again', (next) => void (next[flag] = safeguards.newFlagCounts ? 0 : SETTLED));
   }
-  backupStep(rule, state, BACKUPS[0]!, FIRST, visit);
-  backupStep(rule, state, BACKUPS[1]!, SECOND, visit);
-  if (rule.copySpares) copyStep(rule, state, visit);
-  else unsafeCopyStep(state, visit);
-  undoOrPinStep(rule, state, UNDO, visit);
-  undoOrPinStep(rule, state, PIN, visit);
-  for (const prune of PRUNES) pruneStep(rule, state, prune, visit);
+  visitBackupSteps(safeguards, state, BACKUPS[0]!, FIRST, visit);
+  visitBackupSteps(safeguards, state, BACKUPS[1]!, SECOND, visit);
+  if (safeguards.copySpares) visitCopySteps(safeguards, state, visit);
+  else visitUnsafeCopySteps(state, visit);
+  visitUndoOrPinSteps(safeguards, state, UNDO, visit);
+  visitUndoOrPinSteps(safeguards, state, PIN, visit);
+  for (const prune of PRUNES) visitPruneSteps(safeguards, state, prune, visit);
 }
 
-function timeStep(rule: Safeguards, state: State, visit: Visit): void {
-  const incrementAge = (next: State, place: number, most: number): void => {
-    if (next[place]! < most) next[place]!++;
+function visitTimeSteps(safeguards: Safeguards, state: State, visit: Visit): void {
+  const incrementAge = (next: State, fieldOffset: number, maxAge: number): void => {
+    if (next[fieldOffset]! < maxAge) next[fieldOffset]!++;
   };
   const isActive = (actor: number): boolean => state[actor] !== 0 && state[actor] !== DONE;
-  const advanceTime = (next: State, sleeping: number): void => {
+  const advanceTime = (next: State, suspendedPruneIndex: number): void => {
     incrementAge(next, LIST, GRACE);
     incrementAge(next, OLDEST, GRACE);
     incrementAge(next, NEWS, SETTLED);
-    for (let place = RECORD_FLAG; place < FULL; place++) incrementAge(next, place, SETTLED);
+    for (let fieldOffset = RECORD_FLAG; fieldOffset < FULL; fieldOffset++)
+      incrementAge(next, fieldOffset, SETTLED);
     for (const actor of [...BACKUPS, COPY, UNDO, PIN]) {
       if (isActive(actor)) incrementAge(next, actor + AGE, BACKUP + 1);
     }
-    for (const [at, prune] of PRUNES.entries()) {
+    for (const [pruneIndex, prune] of PRUNES.entries()) {
       if (!isActive(prune)) continue;
       incrementAge(next, prune + SEEN_LIST, GRACE);
       if (next[prune + IDLE] !== 0) incrementAge(next, prune + IDLE, BACKUP + 2);
-      if (sleeping === at) continue;
+      if (suspendedPruneIndex === pruneIndex) continue;
       incrementAge(next, prune + AGE, LOOK + 1);
       incrementAge(next, prune + ANNOUNCED, AT_WORK + 1);
     }
   };
   visit('time passes', (next) => advanceTime(next, -1));
-  if (rule.storeClock) return;
-  for (const [at, prune] of PRUNES.entries()) {
-    if (isActive(prune)) visit(`prune ${at + 1} sleeps`, (next) => advanceTime(next, at));
+  if (safeguards.storeClock) return;
+  for (const [pruneIndex, prune] of PRUNES.entries()) {
+    if (isActive(prune)) visit(`prune ${pruneIndex + 1} sleeps`, (next) => advanceTime(next, pruneIndex));
   }
 }

@@ -29,7 +29,7 @@ const [FIRST, LATE] = [1, 2];
 const ALL = FIRST | LATE;
 
 interface Joined {
-  readonly has: number;
+  readonly segmentMask: number;
   readonly isIntact: boolean;
   readonly age: number;
 }
@@ -69,87 +69,91 @@ export function searchForSegmentLoss(rule: JoiningRule): {
 } {
   const prunes = [undefined, undefined];
   const state = { written: FIRST, alone: FIRST, joined: [], prunes, reader: undefined };
-  const open: Reached[] = [{ state, label: 'begin', before: undefined }];
-  const known = new Set<string>();
-  for (let at = open.pop(); at !== undefined; at = open.pop()) {
-    for (const [label, next] of listNextStates(rule, at.state)) {
-      if (next === 'loss' || isLost(next)) {
+  const unexploredNodes: Reached[] = [{ state, label: 'begin', before: undefined }];
+  const visitedStates = new Set<string>();
+  for (let node = unexploredNodes.pop(); node !== undefined; node = unexploredNodes.pop()) {
+    for (const [label, next] of listNextStates(rule, node.state)) {
+      if (next === 'loss' || hasLostSegment(next)) {
         const path = [label];
-        for (let each: Reached | undefined = at; each !== undefined; each = each.before)
+        for (let each: Reached | undefined = node; each !== undefined; each = each.before)
           path.unshift(each.label);
-        return { loss: path, states: known.size };
+        return { loss: path, states: visitedStates.size };
       }
       const key = JSON.stringify(next);
-      if (known.has(key)) continue;
-      known.add(key);
-      open.push({ state: next, label, before: at });
+      if (visitedStates.has(key)) continue;
+      visitedStates.add(key);
+      unexploredNodes.push({ state: next, label, before: node });
     }
   }
-  return { states: known.size };
+  return { states: visitedStates.size };
 }
 
 /** Whether some segment has no intact copy left. */
-function isLost({ written, alone, joined }: State): boolean {
-  return (written & ~(alone | intactSegments(joined))) !== 0;
+function hasLostSegment({ written, alone: singleSegmentsMask, joined }: State): boolean {
+  return (written & ~(singleSegmentsMask | getIntactSegmentsMask(joined))) !== 0;
 }
 
-function intactSegments(joined: readonly Joined[]): number {
-  return joined.reduce((all, { has, isIntact }) => (isIntact ? all | has : all), 0);
+function getIntactSegmentsMask(joined: readonly Joined[]): number {
+  return joined.reduce((all, { segmentMask, isIntact }) => (isIntact ? all | segmentMask : all), 0);
 }
 
 function* listNextStates(rule: JoiningRule, state: State): Generator<readonly [string, State | 'loss']> {
-  const { alone, joined } = state;
+  const { alone: singleSegmentsMask, joined } = state;
   const ageByOneStep = <Of extends { readonly age: number }>(each: Of): Of => {
     return { ...each, age: Math.min(HOUR, each.age + 1) };
   };
   const reader = state.reader && ageByOneStep(state.reader);
   yield ['time passes', { ...state, joined: joined.map(ageByOneStep), reader }];
-  if (state.written === FIRST) yield ['a late one comes', { ...state, written: ALL, alone: alone | LATE }];
-  for (const [at, plan] of state.prunes.entries()) {
+  if (state.written === FIRST)
+    yield ['a late one comes', { ...state, written: ALL, alone: singleSegmentsMask | LATE }];
+  for (const [pruneIndex, plan] of state.prunes.entries()) {
     const withPruneState = (next: Plan | undefined, change: Partial<State> = {}): State => {
-      return { ...state, ...change, prunes: state.prunes.with(at, next) };
+      return { ...state, ...change, prunes: state.prunes.with(pruneIndex, next) };
     };
-    if (plan === undefined) yield [`prune ${at} lists`, withPruneState(planPrune(rule, state))];
+    if (plan === undefined) yield [`prune ${pruneIndex} lists`, withPruneState(planPrune(rule, state))];
     else if (plan.removes !== 0)
       yield [
-        `prune ${at} removes ${plan.removes}`,
-        withPruneState({ ...plan, removes: 0 }, { alone: alone & ~plan.removes }),
+        `prune ${pruneIndex} removes ${plan.removes}`,
+        withPruneState({ ...plan, removes: 0 }, { alone: singleSegmentsMask & ~plan.removes }),
       ];
     // A joined object with the same segments has the same name, so it is not written again.
-    else if (plan.joins === 0 || joined.some(({ has }) => has === plan.joins))
-      yield [`prune ${at} ends`, withPruneState(undefined)];
+    else if (plan.joins === 0 || joined.some(({ segmentMask }) => segmentMask === plan.joins))
+      yield [`prune ${pruneIndex} ends`, withPruneState(undefined)];
     else
       for (const isIntact of [true, false]) {
-        const put = [...joined, { has: plan.joins, isIntact, age: 0 }].sort((a, b) => a.has - b.has);
+        const joinedAfterWrite = [...joined, { segmentMask: plan.joins, isIntact, age: 0 }].sort(
+          (a, b) => a.segmentMask - b.segmentMask,
+        );
         yield [
-          `prune ${at} joins ${plan.joins}${isIntact ? '' : ', which goes wrong'}`,
-          withPruneState(undefined, { joined: put }),
+          `prune ${pruneIndex} joins ${plan.joins}${isIntact ? '' : ', which goes wrong'}`,
+          withPruneState(undefined, { joined: joinedAfterWrite }),
         ];
       }
   }
-  yield* readerSteps(rule, state);
+  yield* listReaderSteps(rule, state);
 }
 
-function planPrune(rule: JoiningRule, { alone, joined }: State): Plan {
-  let [known, removes] = [0, 0];
-  for (const { has, isIntact, age } of joined) {
-    known |= has;
+function planPrune(rule: JoiningRule, { alone: singleSegmentsMask, joined }: State): Plan {
+  let [alreadyJoinedMask, deletionMask] = [0, 0];
+  for (const { segmentMask, isIntact, age } of joined) {
+    alreadyJoinedMask |= segmentMask;
     const isDue = (age >= HOUR || !rule.waits) && (isIntact || !rule.readsAll);
-    if (isDue) removes |= rule.goesByContent ? has : ALL;
+    if (isDue) deletionMask |= rule.goesByContent ? segmentMask : ALL;
   }
-  return { joins: alone & ~known, removes };
+  return { joins: singleSegmentsMask & ~alreadyJoinedMask, removes: deletionMask };
 }
 
 /** A reader prefers joined objects. If it finishes within an hour, it does not need to list again. */
-function* readerSteps(rule: JoiningRule, state: State): Generator<readonly [string, State | 'loss']> {
-  const { reader, alone, joined } = state;
+function* listReaderSteps(rule: JoiningRule, state: State): Generator<readonly [string, State | 'loss']> {
+  const { reader, alone: singleSegmentsMask, joined } = state;
   if (reader === undefined) {
-    const listed = { alone, joined: intactSegments(joined), age: 0 };
-    yield ['a reader lists', { ...state, reader: listed }];
+    const readerListing = { alone: singleSegmentsMask, joined: getIntactSegmentsMask(joined), age: 0 };
+    yield ['a reader lists', { ...state, reader: readerListing }];
     return;
   }
-  const wanted = reader.alone | reader.joined;
-  const again = rule.looksAgain && reader.age >= HOUR ? alone | intactSegments(joined) : 0;
-  const found = (reader.alone & alone) | reader.joined | again;
-  yield ['the reader reads', (wanted & ~found) === 0 ? { ...state, reader: undefined } : 'loss'];
+  const listedMask = reader.alone | reader.joined;
+  const relistedMask =
+    rule.looksAgain && reader.age >= HOUR ? singleSegmentsMask | getIntactSegmentsMask(joined) : 0;
+  const readableMask = (reader.alone & singleSegmentsMask) | reader.joined | relistedMask;
+  yield ['the reader reads', (listedMask & ~readableMask) === 0 ? { ...state, reader: undefined } : 'loss'];
 }

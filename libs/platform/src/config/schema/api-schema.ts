@@ -17,7 +17,7 @@ import { listenSchema } from './services-schema.ts';
 export const entryNameSchema = () =>
   textSchema({
     pattern: /^[A-Za-z0-9]([A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$/,
-    otherwise:
+    patternMessage:
       'must consist of up to 64 letters, digits, dots, dashes and underscores, with a letter or a digit at both ends',
   });
 
@@ -62,20 +62,20 @@ const apiKey = z.strictObject({
   role,
   hash: textSchema({
     pattern: /^sha256:[0-9a-f]{64}$/,
-    otherwise: 'is not the hash of an API key: `etcd-kloset services api-key` prints one',
+    patternMessage: 'is not the hash of an API key: `etcd-kloset services api-key` prints one',
   }).meta({ description: 'The hash that `etcd-kloset services api-key` prints.' }),
   ...limits,
 });
 
 const openid = z
   .strictObject({
-    name: textSchema({ longest: 60 })
+    name: textSchema({ maxLength: 60 })
       .optional()
       .meta({
         description: 'The display name of the provider. Default: the host of `issuer`.',
         examples: ['Example Ltd'],
       }),
-    issuer: textSchema({ problemOf: findIssuerProblem }).meta({
+    issuer: textSchema({ findProblem: findIssuerProblem }).meta({
       description: 'The issuer URL, exactly as in the provider’s `/.well-known/openid-configuration`.',
       examples: ['https://login.example.net'],
     }),
@@ -96,7 +96,7 @@ const openid = z
         "Signing out also ends the provider's session. Register `publicUrl` with a final slash as the redirect URI after logout.",
     }),
     scopes: z
-      .array(textSchema({ pattern: /^[\x21\x23-\x5b\x5d-\x7e]+$/, otherwise: 'is not a valid scope' }))
+      .array(textSchema({ pattern: /^[\x21\x23-\x5b\x5d-\x7e]+$/, patternMessage: 'is not a valid scope' }))
       .prefault(['profile', 'email'])
       .meta({
         description: 'The scopes to request besides `openid`. Some providers, such as Dex, need `groups`.',
@@ -131,7 +131,7 @@ const openid = z
 export const apiSchema = z
   .strictObject({
     listen: listenSchema,
-    publicUrl: textSchema({ problemOf: findUrlProblem })
+    publicUrl: textSchema({ findProblem: findUrlProblem })
       .optional()
       .meta({
         description: 'The external URL of the API, including any path prefix of a proxy.',

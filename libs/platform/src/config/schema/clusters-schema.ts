@@ -17,7 +17,7 @@ const tls = z
       .meta({ description: 'The CA that verifies the members’ certificates. Default: the system’s CAs.' }),
     certFile: filePathSchema().optional().meta({ description: 'Client certificate.' }),
     keyFile: filePathSchema().optional().meta({ description: 'Key of the client certificate.' }),
-    serverName: textSchema({ longest: 253 }).optional().meta({
+    serverName: textSchema({ maxLength: 253 }).optional().meta({
       description:
         "The name to expect in the members' certificates, if it differs from the host of the endpoint.",
     }),
@@ -31,13 +31,13 @@ const tls = z
 
 const auth = z
   .strictObject({
-    user: textSchema({ longest: 200 }).meta({ description: 'The etcd user.' }),
+    user: textSchema({ maxLength: 200 }).meta({ description: 'The etcd user.' }),
     passwordFile: filePathSchema()
       .optional()
       .meta({ description: 'A file with the password on its first line. It is read for every backup.' }),
     passwordEnv: textSchema({
       pattern: /^[A-Za-z_]\w*$/,
-      otherwise: 'is not the name of a variable: give the name, not the password',
+      patternMessage: 'is not the name of a variable: give the name, not the password',
     })
       .optional()
       .meta({ description: 'The environment variable that holds the password, instead of a file.' }),

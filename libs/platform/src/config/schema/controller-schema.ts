@@ -14,7 +14,10 @@ import {
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
 const namespaceSchema = () =>
-  textSchema({ pattern: LABEL, otherwise: 'is not a namespace name: lower-case letters, digits and dashes' });
+  textSchema({
+    pattern: LABEL,
+    patternMessage: 'is not a namespace name: lower-case letters, digits and dashes',
+  });
 
 const kubeconfigFileSchema = (description: string) => filePathSchema().optional().meta({ description });
 
@@ -25,7 +28,7 @@ const rule = z.strictObject({
     .array(
       textSchema({
         pattern: /^[a-z0-9*-]{1,63}$/,
-        otherwise: 'is not a namespace name, optionally with the wildcard `*`',
+        patternMessage: 'is not a namespace name, optionally with the wildcard `*`',
       }),
     )
     .min(1)
@@ -37,14 +40,14 @@ const rule = z.strictObject({
     .optional()
     .meta({ description: 'Limits the rule to these entries of `controller.clusters`. Default: all.' }),
   stores: z
-    .array(textSchema({ longest: 40 }))
+    .array(textSchema({ maxLength: 40 }))
     .min(1)
     .meta({ description: 'The stores that clusters in these namespaces may be backed up to.' }),
   allowedEndpoints: z
     .array(
       textSchema({
-        longest: 230,
-        problemOf: (pattern) =>
+        maxLength: 230,
+        findProblem: (pattern) =>
           isValidEndpointPattern(pattern.replaceAll('{namespace}', 'shop'))
             ? undefined
             : ENDPOINT_PATTERN_RULE,
@@ -67,7 +70,7 @@ const rule = z.strictObject({
       'Whether these namespaces may resume the retention of their own clusters after a safety check has stopped it. Default: no.',
   }),
   inheritBackups: z
-    .array(textSchema({ pattern: /^[0-9a-f-]{36}$/, otherwise: 'is not the UID of a namespace' }))
+    .array(textSchema({ pattern: /^[0-9a-f-]{36}$/, patternMessage: 'is not the UID of a namespace' }))
     .max(1000)
     .default([])
     .meta({
@@ -78,7 +81,7 @@ const rule = z.strictObject({
     description: 'Labels that are forced onto every cluster in these namespaces.',
   }),
   retentions: z
-    .array(textSchema({ longest: 63 }))
+    .array(textSchema({ maxLength: 63 }))
     .max(100)
     .default([])
     .meta({
@@ -120,12 +123,12 @@ const restores = z.strictObject({
   imagePullSecrets: z.array(textSchema()).max(20).prefault([]).meta({
     description: 'Secrets for pulling that image, in the namespace of the `RestoreRun`.',
   }),
-  apiUrl: textSchema({ problemOf: findUrlProblem }).optional().meta({
+  apiUrl: textSchema({ findProblem: findUrlProblem }).optional().meta({
     description: 'The URL at which the Jobs reach the API. Default: `controller.apiUrl`.',
   }),
   jobMemory: textSchema({
     pattern: /^[1-9]\d{0,6}[MG]i$/,
-    otherwise: 'is not a quantity such as 512Mi or 2Gi',
+    patternMessage: 'is not a quantity such as 512Mi or 2Gi',
   })
     .prefault('1Gi')
     .meta({ description: 'The memory limit of each Job.' }),
@@ -133,7 +136,7 @@ const restores = z.strictObject({
 
 export const controllerSchema = z
   .strictObject({
-    apiUrl: textSchema({ problemOf: findUrlProblem })
+    apiUrl: textSchema({ findProblem: findUrlProblem })
       .prefault('http://127.0.0.1:8080')
       .meta({ description: 'The URL of the API.' }),
     apiKeyFile: filePathSchema().optional().meta({ description: 'The API key of the controller.' }),
@@ -149,7 +152,7 @@ export const controllerSchema = z
     }),
     clusterDomain: textSchema({
       pattern: /^([a-z0-9-]{1,63}\.)*[a-z][a-z0-9-]*$/,
-      otherwise: 'is not a DNS domain',
+      patternMessage: 'is not a DNS domain',
     })
       .prefault('cluster.local')
       .meta({ description: 'The DNS domain of the Kubernetes cluster that the services run in.' }),
@@ -157,7 +160,7 @@ export const controllerSchema = z
       .array(
         textSchema({
           pattern: /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/,
-          otherwise: 'is not the name of a Secret',
+          patternMessage: 'is not the name of a Secret',
         }),
       )
       .max(100)

@@ -22,7 +22,7 @@ const rules = {
   keepYearly: keepCountSchema('How many yearly snapshots to keep. Years without a snapshot are not counted'),
   keepWithin: textSchema({
     pattern: /^(?=.)(?:\d{1,5}y)?(?:\d{1,5}m)?(?:\d{1,6}d)?(?:\d{1,7}h)?$/,
-    otherwise: 'is not a time such as 2y5m7d3h: years, months, days and hours',
+    patternMessage: 'is not a time such as 2y5m7d3h: years, months, days and hours',
   })
     .optional()
     .meta({

@@ -10,9 +10,9 @@ interface ScalarKind<Value> {
    * Parses a value. An error message continues a sentence that starts with the key, such as "is not a
    * duration".
    */
-  readonly read: (input: unknown) => Value | Invalid;
+  readonly parse: (input: unknown) => Value | Invalid;
   /** The JSON Schema for editors. */
-  readonly json: Readonly<Record<string, unknown>>;
+  readonly jsonSchema: Readonly<Record<string, unknown>>;
 }
 
 class Invalid {
@@ -27,16 +27,16 @@ function missingValueProblem(input: undefined | null): Invalid {
 }
 
 /** A scalar schema with our own error messages, which never echo the value. */
-function scalarSchema<Value, Given>({ read, json }: ScalarKind<Value>): z.ZodType<Value, Given> {
+function scalarSchema<Value, Given>({ parse, jsonSchema }: ScalarKind<Value>): z.ZodType<Value, Given> {
   const schema = z
     .unknown()
     .transform((input, context): Value => {
-      const value = input === undefined || input === null ? missingValueProblem(input) : read(input);
+      const value = input === undefined || input === null ? missingValueProblem(input) : parse(input);
       if (!(value instanceof Invalid)) return value;
       context.addIssue({ code: 'custom', message: value.message });
       return z.NEVER;
     })
-    .meta(json);
+    .meta(jsonSchema);
   return schema as unknown as z.ZodType<Value, Given>;
 }
 
@@ -49,14 +49,14 @@ const LONGEST_DURATION = 64;
 export function durationSchema(min: string, max: string): z.ZodType<number, string> {
   const [minMs, maxMs] = [tryParseDuration(min)!, tryParseDuration(max)!];
   return scalarSchema({
-    read: (input) => {
+    parse: (input) => {
       const durationMs = typeof input === 'string' ? tryParseDuration(input) : undefined;
       if (durationMs === undefined) return new Invalid('is not a duration such as 90s, 5m, 2h or 7d');
       return durationMs < minMs || durationMs > maxMs
         ? new Invalid(`is not from ${min} to ${max}`)
         : durationMs;
     },
-    json: { anyOf: [{ type: 'string', pattern: DURATION.source }, VARIABLE] },
+    jsonSchema: { anyOf: [{ type: 'string', pattern: DURATION.source }, VARIABLE] },
   });
 }
 
@@ -75,12 +75,12 @@ const SIZE = /^(\d{1,12})(B|KiB|MiB|GiB|TiB)$/;
 export function byteSizeSchema(min: string, max: string): z.ZodType<number, string> {
   const [minBytes, maxBytes] = [tryParseByteSize(min)!, tryParseByteSize(max)!];
   return scalarSchema({
-    read: (input) => {
+    parse: (input) => {
       const bytes = typeof input === 'string' ? tryParseByteSize(input) : undefined;
       if (bytes === undefined) return new Invalid('is not a size such as 64KiB, 256MiB or 2GiB');
       return bytes < minBytes || bytes > maxBytes ? new Invalid(`is not from ${min} to ${max}`) : bytes;
     },
-    json: { anyOf: [{ type: 'string', pattern: SIZE.source }, VARIABLE] },
+    jsonSchema: { anyOf: [{ type: 'string', pattern: SIZE.source }, VARIABLE] },
   });
 }
 
@@ -92,24 +92,24 @@ function tryParseByteSize(text: string): number | undefined {
 /** An integer. A string of digits is accepted too, because variables are strings. */
 export function integerSchema(min: number, max: number): z.ZodType<number, number | string> {
   return scalarSchema({
-    read: (input) => {
+    parse: (input) => {
       const number = typeof input === 'string' && /^-?\d{1,15}$/.test(input) ? Number(input) : input;
       if (typeof number !== 'number' || !Number.isSafeInteger(number))
         return new Invalid('is not a whole number');
       return number < min || number > max ? new Invalid(`is not from ${min} to ${max}`) : number;
     },
-    json: { anyOf: [{ type: 'integer', minimum: min, maximum: max }, VARIABLE] },
+    jsonSchema: { anyOf: [{ type: 'integer', minimum: min, maximum: max }, VARIABLE] },
   });
 }
 
 export function booleanSchema(): z.ZodType<boolean, boolean | string> {
   return scalarSchema({
-    read: (input) => {
+    parse: (input) => {
       if (input === true || input === 'true') return true;
       if (input === false || input === 'false') return false;
       return new Invalid('is neither true nor false');
     },
-    json: { anyOf: [{ type: 'boolean' }, VARIABLE] },
+    jsonSchema: { anyOf: [{ type: 'boolean' }, VARIABLE] },
   });
 }
 
@@ -117,43 +117,45 @@ export function choiceSchema<const Choice extends string>(
   choices: readonly Choice[],
 ): z.ZodType<Choice, Choice> {
   return scalarSchema({
-    read: (input) =>
+    parse: (input) =>
       choices.find((each) => each === input) ?? new Invalid(`is not one of ${choices.join(', ')}`),
-    json: { anyOf: [{ enum: [...choices] }, VARIABLE] },
+    jsonSchema: { anyOf: [{ enum: [...choices] }, VARIABLE] },
   });
 }
 
 interface TextRules {
   /** The maximum length in characters. Default: 4096. */
-  readonly longest?: number;
+  readonly maxLength?: number;
   readonly pattern?: RegExp;
   /** The error message for a text that does not match the pattern. */
-  readonly otherwise?: string;
+  readonly patternMessage?: string;
   /** Returns an error message that continues a sentence starting with the key, or undefined. */
-  readonly problemOf?: (text: string) => string | undefined;
+  readonly findProblem?: (text: string) => string | undefined;
 }
 
 /** A schema for a non-empty, single-line string. */
-export function textSchema({ longest = 4096, pattern, otherwise, problemOf }: TextRules = {}): z.ZodType<
-  string,
-  string
-> {
+export function textSchema({
+  maxLength = 4096,
+  pattern,
+  patternMessage,
+  findProblem,
+}: TextRules = {}): z.ZodType<string, string> {
   return scalarSchema({
-    read: (input) => {
+    parse: (input) => {
       if (typeof input !== 'string') return new Invalid(describeNonStringValue(input));
       if (input === '') return new Invalid('is empty');
-      if (input.length > longest) return new Invalid(`is longer than ${longest} characters`);
+      if (input.length > maxLength) return new Invalid(`is longer than ${maxLength} characters`);
       if (/\p{Cc}/u.test(input) || !input.isWellFormed())
         return new Invalid('has characters that cannot be printed');
       if (/^[‘’‚“”„«»].*[‘’‚“”„«»]$/u.test(input))
         return new Invalid('is in typographic quotes: use plain quotes, or none');
       if (pattern !== undefined && !pattern.test(input))
-        return new Invalid(otherwise ?? 'does not have the required format');
-      const problem = problemOf?.(input);
+        return new Invalid(patternMessage ?? 'does not have the required format');
+      const problem = findProblem?.(input);
       return problem === undefined ? input : new Invalid(problem);
     },
     // The pattern is not published to editors, because any part of the text can be a variable.
-    json: { type: 'string', minLength: 1 },
+    jsonSchema: { type: 'string', minLength: 1 },
   });
 }
 
@@ -165,7 +167,7 @@ export function filePathSchema(): z.ZodType<string, string> {
 /** A relative subfolder of `secrets.folder`. */
 export function secretsSubfolderSchema(): z.ZodType<string, string> {
   return textSchema({
-    problemOf: (folder) =>
+    findProblem: (folder) =>
       isCanonicalRelativePath(folder)
         ? undefined
         : 'is not a folder below secrets.folder, relative to it and without ".."',
@@ -181,12 +183,12 @@ export function choiceOrListSchema<const Choice extends string>(
   choices: readonly Choice[],
 ): z.ZodType<Choice | Choice[], Choice | readonly Choice[]> {
   return scalarSchema({
-    read: (input) => {
+    parse: (input) => {
       const items = [input].flat();
       const isValid = items.length > 0 && items.every((item) => choices.some((each) => each === item));
       return isValid ? (input as Choice | Choice[]) : new Invalid(`is not one of ${choices.join(', ')}`);
     },
-    json: {
+    jsonSchema: {
       anyOf: [
         { enum: [...choices] },
         { type: 'array', items: { enum: [...choices] }, minItems: 1 },

@@ -17,9 +17,9 @@ export type LogLevel = (typeof LOG_LEVELS)[number];
 
 const listenHostSchema = (fallback: string) =>
   textSchema({
-    longest: 253,
+    maxLength: 253,
     pattern: /^[A-Za-z0-9.:_%-]+$/,
-    otherwise: 'is not an address to listen on, such as 0.0.0.0',
+    patternMessage: 'is not an address to listen on, such as 0.0.0.0',
   })
     .prefault(fallback)
     .meta({
@@ -36,7 +36,7 @@ const redisTls = z
       .meta({ description: 'The trusted CAs. Default: those of the system.' }),
     certFile: filePathSchema().optional().meta({ description: 'Client certificate.' }),
     keyFile: filePathSchema().optional().meta({ description: 'Key of the client certificate.' }),
-    serverName: textSchema({ longest: 253 })
+    serverName: textSchema({ maxLength: 253 })
       .optional()
       .meta({ description: "The name to expect in Redis' certificate, if it differs from the URL's host." }),
     insecureSkipVerify: booleanSchema()
@@ -47,7 +47,7 @@ const redisTls = z
 
 export const redisSchema = z
   .strictObject({
-    url: textSchema({ problemOf: findRedisUrlProblem }).optional().meta({
+    url: textSchema({ findProblem: findRedisUrlProblem }).optional().meta({
       description:
         'Default: `redis://127.0.0.1:6379`. With TLS: `rediss://…`. With Sentinel: `redis+sentinel://HOST:26379,…/MASTER`.',
     }),
@@ -58,7 +58,7 @@ export const redisSchema = z
     tls: redisTls.optional(),
     prefix: textSchema({
       pattern: /^[A-Za-z0-9._-]{1,60}$/,
-      otherwise: 'must consist of up to 60 letters, digits, dots, dashes and underscores',
+      patternMessage: 'must consist of up to 60 letters, digits, dots, dashes and underscores',
     })
       .prefault('etcd-kloset')
       .meta({ description: 'The prefix of every Redis key.' }),
@@ -126,7 +126,7 @@ export const replicationSchema = z
   })
   .meta({ description: 'Replication to other stores. See `stores.NAME.replicateTo`.' });
 
-const storeNames = z.array(textSchema({ longest: 40 })).min(1);
+const storeNames = z.array(textSchema({ maxLength: 40 })).min(1);
 
 export const workersSchema = z
   .strictObject({
@@ -224,8 +224,8 @@ export const definitionsSchema = z
 export const eventsSchema = z
   .strictObject({
     source: textSchema({
-      longest: 500,
-      problemOf: (source) =>
+      maxLength: 500,
+      findProblem: (source) =>
         /\s/.test(source) || !URL.canParse(source, 'https://source.invalid')
           ? 'is not a URI, such as /etcd-kloset/berlin or https://backups.example.net'
           : undefined,
@@ -243,7 +243,7 @@ export const opsSchema = z
     host: listenHostSchema('127.0.0.1'),
     port: portSchema(9464),
     requiredStores: z
-      .array(textSchema({ longest: 40 }))
+      .array(textSchema({ maxLength: 40 }))
       .prefault([])
       .meta({
         description:

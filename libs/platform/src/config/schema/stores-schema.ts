@@ -18,7 +18,10 @@ const storeNameKeySchema = z
   );
 
 const variableNameSchema = () =>
-  textSchema({ pattern: /^[A-Za-z_][A-Za-z0-9_]*$/, otherwise: 'is not the name of a variable' }).optional();
+  textSchema({
+    pattern: /^[A-Za-z_][A-Za-z0-9_]*$/,
+    patternMessage: 'is not the name of a variable',
+  }).optional();
 
 const s3Schema = z
   .strictObject({
@@ -54,7 +57,7 @@ const sftpSchema = z
     knownHostsFile: filePathSchema()
       .optional()
       .meta({ description: 'Replaces the user’s known_hosts file.' }),
-    fingerprint: textSchema({ longest: 60 }).optional().meta({
+    fingerprint: textSchema({ maxLength: 60 }).optional().meta({
       description: 'The host key’s fingerprint as `ssh-keygen -l` prints it, instead of known_hosts.',
     }),
   })
@@ -80,12 +83,12 @@ export const storesSchema = z
     storeNameKeySchema,
     z.strictObject({
       url: textSchema({
-        problemOf: findStoreUrlProblem,
+        findProblem: findStoreUrlProblem,
       }).meta({
         description: 'Where the store is: a folder, or a URL.',
         examples: ['/srv/backups/etcd', ...REMOTE_BACKENDS.map(({ example }) => example)],
       }),
-      id: textSchema({ pattern: /^[0-9a-f]{32}$/, otherwise: "is not a store's id of 32 hex digits" })
+      id: textSchema({ pattern: /^[0-9a-f]{32}$/, patternMessage: "is not a store's id of 32 hex digits" })
         .optional()
         .meta({
           description:
@@ -109,7 +112,7 @@ export const storesSchema = z
         description: "The owner's passphrase, in the first line of the file, instead of an identity.",
       }),
       replicateTo: z
-        .array(textSchema({ longest: 40 }))
+        .array(textSchema({ maxLength: 40 }))
         .min(1)
         .optional()
         .meta({

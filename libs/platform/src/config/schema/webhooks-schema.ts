@@ -12,7 +12,7 @@ const EVENT_TYPES = Object.keys(eventSchemas) as EventType[];
 const emailAddressSchema = () =>
   textSchema({
     pattern: /^([^<>@,;]*<[^\s<>@,;]+@[^\s<>@,;]+>|[^\s<>@,;]+@[^\s<>@,;]+)$/,
-    otherwise: 'is not one e-mail address',
+    patternMessage: 'is not one e-mail address',
   });
 
 const email = z.strictObject({

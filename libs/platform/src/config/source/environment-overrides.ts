@@ -39,12 +39,12 @@ export const VARIABLE_ALIASES: Readonly<Record<string, string>> = {
  */
 export function findUnknownVariables(settings: readonly Setting[], names: readonly string[]): string[] {
   const knownVariables = new Set(settings.map(({ variable }) => variable));
-  const sections = new Set(settings.map(({ path: [section] }) => `${toVariableName([section!])}_`));
+  const sectionPrefixes = new Set(settings.map(({ path: [section] }) => `${toVariableName([section!])}_`));
   return names.filter(
     (name) =>
       !knownVariables.has(name) &&
       !NON_SETTING_VARIABLES.has(name) &&
-      [...sections].some((section) => name.startsWith(section)),
+      [...sectionPrefixes].some((section) => name.startsWith(section)),
   );
 }
 
@@ -70,7 +70,7 @@ export function withEnvironmentOverrides(
   environment: Environment,
 ): { value: Section; setBy: Map<string, string> } {
   const mergedSettings = structuredClone(value);
-  const setBy = new Map<string, string>();
+  const variableByPath = new Map<string, string>();
   for (const { path, variable, isList } of settings) {
     const name = [variable, VARIABLE_ALIASES[variable]].find(
       (each) => each !== undefined && (environment[each] ?? '') !== '',
@@ -78,12 +78,15 @@ export function withEnvironmentOverrides(
     if (name === undefined) continue;
     const text = withoutLineEnding(environment[name]!);
     setAtPath(mergedSettings, path, isList ? text.split(',').map((each) => each.trim()) : text);
-    setBy.set(path.join('.'), name);
+    variableByPath.set(path.join('.'), name);
   }
-  for (const forms of ALTERNATIVE_FORMS.filter((paths) => paths.some((path) => setBy.has(path)))) {
-    for (const path of forms) if (!setBy.has(path)) deleteAtPath(mergedSettings, path.split('.'));
+  for (const alternativePaths of ALTERNATIVE_FORMS.filter((paths) =>
+    paths.some((path) => variableByPath.has(path)),
+  )) {
+    for (const path of alternativePaths)
+      if (!variableByPath.has(path)) deleteAtPath(mergedSettings, path.split('.'));
   }
-  return { value: mergedSettings, setBy };
+  return { value: mergedSettings, setBy: variableByPath };
 }
 
 function deleteAtPath(section: unknown, [key, ...rest]: readonly string[]): void {

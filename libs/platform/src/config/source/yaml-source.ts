@@ -25,7 +25,7 @@ export interface Source {
   /** Variables that could not be substituted. Each was replaced with an empty string. */
   readonly variables: readonly Problem[];
   /** The position of a key, or of its nearest existing parent. */
-  positionOf(path: Path): { readonly line: number; readonly column: number } | undefined;
+  findKeyPosition(path: Path): { readonly line: number; readonly column: number } | undefined;
 }
 
 /** Parses YAML 1.2 with merge keys (`<<`), and substitutes environment variables in its string values. */
@@ -88,7 +88,7 @@ export function parseYamlSource(text: string, variables: Variables): Source {
     value: syntaxProblems.length === 0 ? document.toJS() : undefined,
     unreadable: syntaxProblems,
     variables: variableProblems,
-    positionOf: (path) => {
+    findKeyPosition: (path) => {
       const offset = findOffset(document, path);
       return offset === undefined ? undefined : toLineAndColumn(offset);
     },

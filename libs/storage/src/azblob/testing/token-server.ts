@@ -15,16 +15,19 @@ export interface TokenServer {
   /** For `IDENTITY_ENDPOINT`. */
   readonly machine: string;
   /** The token requests received so far. */
-  readonly asked: URLSearchParams[];
+  readonly tokenRequests: URLSearchParams[];
   stop(): Promise<void>;
 }
 
 export const TENANT = '11111111-2222-3333-4444-555555555555';
 export const IDENTITY_HEADER = 'header-of-the-machine';
 
-/** @param trusted the only client assertion that is exchanged for a token */
-export async function startTokenServer(tls: CertificateFiles, trusted: string): Promise<TokenServer> {
-  const asked: URLSearchParams[] = [];
+/** @param trustedAssertion the only client assertion that is exchanged for a token */
+export async function startTokenServer(
+  tls: CertificateFiles,
+  trustedAssertion: string,
+): Promise<TokenServer> {
+  const tokenRequests: URLSearchParams[] = [];
   const send = (response: ServerResponse, status: number, answer: object): void => {
     response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(answer));
   };
@@ -33,18 +36,18 @@ export async function startTokenServer(tls: CertificateFiles, trusted: string): 
     const parts: Buffer[] = [];
     for await (const part of request as AsyncIterable<Buffer>) parts.push(part);
     if (request.url!.includes('/.well-known/openid-configuration')) {
-      const tenant = `${authority}/${TENANT}`;
+      const tenantUrl = `${authority}/${TENANT}`;
       send(response, 200, {
-        issuer: `${tenant}/v2.0`,
-        token_endpoint: `${tenant}/oauth2/v2.0/token`,
-        authorization_endpoint: `${tenant}/oauth2/v2.0/authorize`,
-        jwks_uri: `${tenant}/discovery/v2.0/keys`,
+        issuer: `${tenantUrl}/v2.0`,
+        token_endpoint: `${tenantUrl}/oauth2/v2.0/token`,
+        authorization_endpoint: `${tenantUrl}/oauth2/v2.0/authorize`,
+        jwks_uri: `${tenantUrl}/discovery/v2.0/keys`,
       });
       return;
     }
     const form = new URLSearchParams(Buffer.concat(parts).toString());
-    asked.push(form);
-    if (form.get('client_assertion') === trusted) {
+    tokenRequests.push(form);
+    if (form.get('client_assertion') === trustedAssertion) {
       send(response, 200, {
         token_type: 'Bearer',
         expires_in: 3600,
@@ -56,19 +59,19 @@ export async function startTokenServer(tls: CertificateFiles, trusted: string): 
     send(response, 401, { error: 'invalid_client', error_description, error_codes: [700213] });
   }
 
-  const entra = createServer(
+  const entraServer = createServer(
     { key: await readFile(tls.key), cert: await readFile(tls.cert) },
     (request, response) => void handleTokenRequest(request, response),
   );
-  const machine = createPlainServer((request, response) => {
-    const isOurs = request.headers['x-identity-header'] === IDENTITY_HEADER;
+  const managedIdentityServer = createPlainServer((request, response) => {
+    const hasValidIdentityHeader = request.headers['x-identity-header'] === IDENTITY_HEADER;
     const expires_on = String(Math.floor(Date.now() / 1000) + 3600);
-    if (isOurs)
+    if (hasValidIdentityHeader)
       send(response, 200, { token_type: 'Bearer', expires_on, access_token: createUnsignedToken(3600) });
     else send(response, 401, {});
   });
   const ports: number[] = [];
-  for (const server of [entra, machine]) {
+  for (const server of [entraServer, managedIdentityServer]) {
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
     ports.push((server.address() as AddressInfo).port);
@@ -77,9 +80,9 @@ export async function startTokenServer(tls: CertificateFiles, trusted: string): 
   return {
     authority,
     machine: `http://127.0.0.1:${ports[1]}/msi/token`,
-    asked,
+    tokenRequests,
     async stop() {
-      for (const server of [entra, machine]) {
+      for (const server of [entraServer, managedIdentityServer]) {
         server.closeAllConnections();
         server.close();
         await once(server, 'close');

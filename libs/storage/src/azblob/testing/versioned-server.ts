@@ -26,9 +26,9 @@ export interface VersionedServer {
   /** Overwrites a blob, as another client would. */
   overwrite(name: string, text: string): void;
   /** Deletes a blob by name, which keeps its versions. */
-  hide(name: string): void;
+  deleteKeepingVersions(name: string): void;
   /** Completes all pending rehydrations. */
-  thaw(): void;
+  completeRehydrations(): void;
   stop(): Promise<void>;
 }
 
@@ -47,16 +47,16 @@ const PREFIX = 'place/';
 
 export async function startVersionedServer(): Promise<VersionedServer> {
   const blobs = new Map<string, Version[]>();
-  let count = 0;
+  let versionCounter = 0;
 
-  const add = (name: string, bytes: Buffer, more: Partial<Version> = {}): Version => {
-    const before = blobs.get(name) ?? [];
-    for (const version of before) version.isCurrent = false;
-    count += 1;
-    const id = `2026-12-01T00:00:00.${String(count).padStart(7, '0')}Z`;
-    const none = { tier: 'Hot', isThawing: false, until: undefined, mode: undefined, isHeld: false };
-    const version = { id, bytes, isCurrent: true, ...none, ...more };
-    blobs.set(name, [...before, version]);
+  const addVersion = (name: string, bytes: Buffer, overrides: Partial<Version> = {}): Version => {
+    const olderVersions = blobs.get(name) ?? [];
+    for (const version of olderVersions) version.isCurrent = false;
+    versionCounter += 1;
+    const id = `2026-12-01T00:00:00.${String(versionCounter).padStart(7, '0')}Z`;
+    const defaults = { tier: 'Hot', isThawing: false, until: undefined, mode: undefined, isHeld: false };
+    const version = { id, bytes, isCurrent: true, ...defaults, ...overrides };
+    blobs.set(name, [...olderVersions, version]);
     return version;
   };
 
@@ -71,7 +71,8 @@ export async function startVersionedServer(): Promise<VersionedServer> {
     const { pathname, searchParams: query } = new URL(request.url!, 'http://host');
     self.requests.push(`${request.method} ${[...query.keys()].join('&')}`);
     const name = decodeURIComponent(pathname).replace(/^\/account\/container\/?/, '');
-    const header = (key: string): string | undefined => request.headers[`x-ms-${key}`] as string | undefined;
+    const getAzureHeader = (key: string): string | undefined =>
+      request.headers[`x-ms-${key}`] as string | undefined;
     const sendError = (status: number, code: string): void => {
       response.writeHead(status, { 'x-ms-error-code': code, 'content-type': 'application/xml' });
       response.end(
@@ -96,23 +97,25 @@ export async function startVersionedServer(): Promise<VersionedServer> {
       return;
     }
 
-    const all = blobs.get(name) ?? [];
-    const wanted = query.get('versionid');
-    const version = all.find(({ id, isCurrent }) => (wanted === null ? isCurrent : id === wanted));
-    const until = header('immutability-policy-until-date');
-    const mode = header('immutability-policy-mode');
+    const blobVersions = blobs.get(name) ?? [];
+    const requestedVersionId = query.get('versionid');
+    const version = blobVersions.find(({ id, isCurrent }) =>
+      requestedVersionId === null ? isCurrent : id === requestedVersionId,
+    );
+    const lockedUntil = getAzureHeader('immutability-policy-until-date');
+    const mode = getAzureHeader('immutability-policy-mode');
     if (request.method === 'PUT' && !query.has('comp')) {
       if (request.headers['if-none-match'] === '*' && version !== undefined) {
         sendError(409, 'BlobAlreadyExists');
         return;
       }
-      if (until !== undefined && self.immutability !== 'version-level') {
+      if (lockedUntil !== undefined && self.immutability !== 'version-level') {
         sendError(409, 'ContainerImmutableStorageWithVersioningNotEnabled');
         return;
       }
-      const { id } = add(name, body, {
-        tier: header('access-tier') ?? 'Hot',
-        until: until === undefined ? undefined : new Date(until),
+      const { id } = addVersion(name, body, {
+        tier: getAzureHeader('access-tier') ?? 'Hot',
+        until: lockedUntil === undefined ? undefined : new Date(lockedUntil),
         mode: self.locksAtPut || mode === undefined ? mode : 'Unlocked',
       });
       response.writeHead(201, { 'x-ms-version-id': id, etag: '"1"', 'last-modified': WRITTEN }).end();
@@ -122,15 +125,15 @@ export async function startVersionedServer(): Promise<VersionedServer> {
       sendError(404, 'BlobNotFound');
       return;
     }
-    const isKept = version.isHeld || (version.until?.getTime() ?? 0) > Date.now();
+    const isLocked = version.isHeld || (version.until?.getTime() ?? 0) > Date.now();
     switch (`${request.method} ${query.get('comp') ?? ''}`) {
       case 'PUT tier':
-        if (wanted !== null) sendError(409, 'InvalidOperation');
+        if (requestedVersionId !== null) sendError(409, 'InvalidOperation');
         else if (version.isThawing) sendError(409, 'BlobBeingRehydrated');
         else {
           const isArchived = version.tier === 'Archive';
           version.isThawing = isArchived;
-          if (!isArchived) version.tier = header('access-tier')!;
+          if (!isArchived) version.tier = getAzureHeader('access-tier')!;
           response.writeHead(isArchived ? 202 : 200).end();
         }
         return;
@@ -138,24 +141,27 @@ export async function startVersionedServer(): Promise<VersionedServer> {
         if (self.refusal !== undefined) sendError(self.refusal.status, self.refusal.code);
         else if (self.immutability !== 'version-level') {
           sendError(409, 'ContainerImmutableStorageWithVersioningNotEnabled');
-        } else if (version.mode === 'Locked' && (mode !== 'Locked' || new Date(until!) < version.until!)) {
+        } else if (
+          version.mode === 'Locked' &&
+          (mode !== 'Locked' || new Date(lockedUntil!) < version.until!)
+        ) {
           sendError(409, 'BlobImmutableDueToPolicy');
         } else {
-          version.until = new Date(until!);
+          version.until = new Date(lockedUntil!);
           version.mode = mode;
           response.writeHead(200).end();
         }
         return;
       case 'DELETE ':
         // Deleting by name only hides the blob and keeps its version.
-        if (wanted === null) version.isCurrent = false;
-        else if (isKept && self.enforces) {
+        if (requestedVersionId === null) version.isCurrent = false;
+        else if (isLocked && self.enforces) {
           sendError(409, version.isHeld ? 'BlobImmutableDueToLegalHold' : 'BlobImmutableDueToPolicy');
           return;
         } else {
           blobs.set(
             name,
-            all.filter((each) => each !== version),
+            blobVersions.filter((each) => each !== version),
           );
         }
         response.writeHead(202).end();
@@ -185,15 +191,15 @@ export async function startVersionedServer(): Promise<VersionedServer> {
   /** Returns two versions per page, so that tests cover paging. */
   function formatVersionListing(query: URLSearchParams): string {
     const isWithVersions = (query.get('include') ?? '').includes('versions');
-    const found = [...blobs]
+    const matchingVersions = [...blobs]
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .flatMap(([name, versions]) => versions.map((version) => ({ name, ...version })))
       .filter(
         ({ name, isCurrent }) => name.startsWith(query.get('prefix') ?? '') && (isWithVersions || isCurrent),
       );
-    const from = Number(query.get('marker') ?? 0);
-    const entries = found
-      .slice(from, from + 2)
+    const startIndex = Number(query.get('marker') ?? 0);
+    const entries = matchingVersions
+      .slice(startIndex, startIndex + 2)
       .map(
         ({ name, id, isCurrent, bytes, tier }) =>
           `<Blob><Name>${name}</Name>${isWithVersions ? `<VersionId>${id}</VersionId>` : ''}` +
@@ -201,8 +207,8 @@ export async function startVersionedServer(): Promise<VersionedServer> {
           `<Properties><Last-Modified>${WRITTEN}</Last-Modified><Etag>1</Etag><Content-Length>${bytes.length}</Content-Length>` +
           `<AccessTier>${tier}</AccessTier></Properties></Blob>`,
       );
-    const next = from + 2 < found.length ? String(from + 2) : '';
-    return `<?xml version="1.0" encoding="utf-8"?><EnumerationResults ServiceEndpoint="http://host/" ContainerName="container"><Blobs>${entries.join('')}</Blobs><NextMarker>${next}</NextMarker></EnumerationResults>`;
+    const nextMarker = startIndex + 2 < matchingVersions.length ? String(startIndex + 2) : '';
+    return `<?xml version="1.0" encoding="utf-8"?><EnumerationResults ServiceEndpoint="http://host/" ContainerName="container"><Blobs>${entries.join('')}</Blobs><NextMarker>${nextMarker}</NextMarker></EnumerationResults>`;
   }
 
   server.listen(0, '127.0.0.1');
@@ -217,11 +223,11 @@ export async function startVersionedServer(): Promise<VersionedServer> {
     refusal: undefined,
     enforces: true,
     versions: (name) => blobs.get(PREFIX + name) ?? [],
-    overwrite: (name, text) => void add(PREFIX + name, Buffer.from(text)),
-    hide(name) {
+    overwrite: (name, text) => void addVersion(PREFIX + name, Buffer.from(text)),
+    deleteKeepingVersions(name) {
       for (const version of self.versions(name)) version.isCurrent = false;
     },
-    thaw() {
+    completeRehydrations() {
       for (const version of [...blobs.values()].flat()) {
         if (!version.isThawing) continue;
         version.isThawing = false;

@@ -9,7 +9,7 @@ export interface Fault {
   readonly does: string;
   /** Part of the title of the check that must detect the fault. */
   readonly foundBy: string;
-  readonly broken: (storage: Storage, place: LocalPlace) => Storage;
+  readonly injectFault: (storage: Storage, place: LocalPlace) => Storage;
 }
 
 export const claimed = { durableFolders: true, exclusivePut: true, readOnlyObjects: true };

@@ -7,7 +7,7 @@ export const listFaults: readonly Fault[] = [
   {
     does: 'fails to list a folder that is not there',
     foundBy: 'lists nothing for an empty',
-    broken: (storage) =>
+    injectFault: (storage) =>
       withAlteredListings(storage, (infos) => {
         if (infos.length === 0) throw notFoundError();
         return infos;
@@ -16,7 +16,7 @@ export const listFaults: readonly Fault[] = [
   {
     does: 'fails if an object is deleted during a listing',
     foundBy: 'misses no existing object',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async *list(prefix, options) {
         for (const info of await listObjectInfos(storage, prefix)) {
@@ -29,22 +29,22 @@ export const listFaults: readonly Fault[] = [
   {
     does: 'lists in another order',
     foundBy: 'sorts by the bytes',
-    broken: (storage) =>
+    injectFault: (storage) =>
       withAlteredListings(storage, (infos) => infos.sort((one, other) => one.name.localeCompare(other.name))),
   },
   {
     does: 'sorts folder by folder',
     foundBy: 'sorts by the bytes',
-    broken: (storage) =>
+    injectFault: (storage) =>
       withAlteredListings(storage, (infos) => {
-        const key = ({ name }: ObjectInfo): string => name.replaceAll('/', '\0');
-        return infos.sort((one, other) => (key(one) < key(other) ? -1 : 1));
+        const toSortKey = ({ name }: ObjectInfo): string => name.replaceAll('/', '\0');
+        return infos.sort((one, other) => (toSortKey(one) < toSortKey(other) ? -1 : 1));
       }),
   },
   {
     does: 'lists names that only start like the prefix',
     foundBy: 'names that only start like it',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async *list(prefix, options) {
         for await (const info of storage.list('', options)) {
@@ -56,18 +56,18 @@ export const listFaults: readonly Fault[] = [
   {
     does: 'lists only the first thousand objects',
     foundBy: 'lists many objects',
-    broken: (storage) => withAlteredListings(storage, (infos) => infos.slice(0, 1000)),
+    injectFault: (storage) => withAlteredListings(storage, (infos) => infos.slice(0, 1000)),
   },
   {
     does: 'repeats the last object of a page on the next page',
     foundBy: 'lists many objects',
-    broken: (storage) =>
+    injectFault: (storage) =>
       withAlteredListings(storage, (infos) => infos.toSpliced(1000, 0, ...infos.slice(999, 1000))),
   },
   {
     does: 'does not look below the first level',
     foundBy: 'names that only start like it',
-    broken: (storage) =>
+    injectFault: (storage) =>
       withAlteredListings(storage, (infos, prefix) =>
         infos.filter(({ name }) => !name.slice(prefix.length).includes('/')),
       ),
@@ -75,29 +75,37 @@ export const listFaults: readonly Fault[] = [
   {
     does: 'names objects among the folders',
     foundBy: 'names the folders directly below a prefix',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async folders(prefix) {
-        const rests = (await listObjectInfos(storage, prefix)).map(({ name }) => name.slice(prefix.length));
-        return [...new Set(rests.map((rest) => rest.split('/', 1)[0]!))].sort();
+        const relativeNames = (await listObjectInfos(storage, prefix)).map(({ name }) =>
+          name.slice(prefix.length),
+        );
+        return [...new Set(relativeNames.map((rest) => rest.split('/', 1)[0]!))].sort();
       },
     }),
   },
   {
     does: 'gives folders in the order in which their objects are listed',
     foundBy: 'names the folders directly below a prefix',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async folders(prefix) {
-        const rests = (await listObjectInfos(storage, prefix)).map(({ name }) => name.slice(prefix.length));
-        return [...new Set(rests.filter((rest) => rest.includes('/')).map((rest) => rest.split('/', 1)[0]!))];
+        const relativeNames = (await listObjectInfos(storage, prefix)).map(({ name }) =>
+          name.slice(prefix.length),
+        );
+        return [
+          ...new Set(
+            relativeNames.filter((rest) => rest.includes('/')).map((rest) => rest.split('/', 1)[0]!),
+          ),
+        ];
       },
     }),
   },
   {
     does: 'includes the name after which it should start',
     foundBy: 'sort after a given name',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async *list(prefix, { after = '', ...options } = {}) {
         for await (const info of storage.list(prefix, options)) if (info.name >= after) yield info;
@@ -107,7 +115,7 @@ export const listFaults: readonly Fault[] = [
   {
     does: 'skips the folder that contains the name after which it should start',
     foundBy: 'sort after a given name',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async *list(prefix, { after = '', ...options } = {}) {
         const folder = after.slice(0, after.lastIndexOf('/') + 1);
@@ -120,22 +128,23 @@ export const listFaults: readonly Fault[] = [
   {
     does: 'lists without sizes',
     foundBy: 'that stat returns',
-    broken: (storage) => withAlteredListings(storage, (infos) => infos.map((info) => ({ ...info, size: 0 }))),
+    injectFault: (storage) =>
+      withAlteredListings(storage, (infos) => infos.map((info) => ({ ...info, size: 0 }))),
   },
   {
     does: 'holds a connection for as long as a listing is read',
     foundBy: 'allows listings to be abandoned',
-    broken: (storage) => {
-      let open = 0;
+    injectFault: (storage) => {
+      let openListingCount = 0;
       return {
         ...storage,
         async *list(prefix, options) {
-          open += 1;
-          if (open > 16) throw new StorageError('storage.busy', 'No connection is free.');
+          openListingCount += 1;
+          if (openListingCount > 16) throw new StorageError('storage.busy', 'No connection is free.');
           try {
             yield* storage.list(prefix, options);
           } finally {
-            open -= 1;
+            openListingCount -= 1;
           }
         },
       };

@@ -8,7 +8,7 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'overwrites',
     foundBy: 'never overwrites',
-    broken: (storage, { root }) => ({
+    injectFault: (storage, { root }) => ({
       ...storage,
       async put(name, parts, options) {
         const outcome = await storage.put(name, parts, options);
@@ -23,7 +23,7 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'checks for existence and writes in two separate steps',
     foundBy: 'exactly one of many clients',
-    broken: (storage, { root }) => ({
+    injectFault: (storage, { root }) => ({
       ...storage,
       async put(name, parts, options) {
         if ((await storage.stat(name)) !== undefined) return 'exists';
@@ -38,7 +38,7 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'returns "created" to every writer',
     foundBy: 'exactly one of twenty puts of one client',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async put(...args) {
         await storage.put(...args);
@@ -49,7 +49,7 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'writes in place',
     foundBy: 'a partly written object',
-    broken: (storage, { root }) => ({
+    injectFault: (storage, { root }) => ({
       ...storage,
       async put(name, parts, options) {
         const bytes = joinParts(parts);
@@ -63,7 +63,7 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'leaves a part when it is aborted',
     foundBy: 'leaves the whole object or nothing when aborted',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async put(name, parts, options) {
         try {
@@ -78,12 +78,12 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'ignores the abort signal',
     foundBy: 'does nothing when aborted beforehand',
-    broken: (storage) => ({ ...storage, put: (name, parts) => storage.put(name, parts) }),
+    injectFault: (storage) => ({ ...storage, put: (name, parts) => storage.put(name, parts) }),
   },
   {
     does: 'writes the first part only',
     foundBy: 'joins parts in order',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       put: (name, parts, options) =>
         storage.put(name, parts instanceof Uint8Array ? parts : parts.slice(0, 1024), options),
@@ -92,7 +92,7 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'writes the whole underlying buffer of a part',
     foundBy: 'joins parts in order',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       put: (name, parts, options) =>
         storage.put(
@@ -107,7 +107,7 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'zeroes the buffers of the caller',
     foundBy: 'does not modify the buffers',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async put(name, parts, options) {
         const outcome = await storage.put(name, parts, options);
@@ -119,7 +119,7 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'loses empty objects',
     foundBy: 'keeps empty objects',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       put: async (name, parts, options) =>
         joinParts(parts).byteLength === 0 ? 'created' : storage.put(name, parts, options),
@@ -128,7 +128,7 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'flips a bit of a large object',
     foundBy: 'keeps a large object whole',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async get(...args) {
         const bytes = await storage.get(...args);
@@ -140,7 +140,7 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'accepts a name with capital letters',
     foundBy: 'rejects invalid names',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       put: (name, parts, options) => storage.put(name.toLowerCase(), parts, options),
     }),
@@ -148,7 +148,7 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'cuts names short',
     foundBy: 'maximum name lengths',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       put: (name, parts, options) => storage.put(name.slice(0, 500), parts, options),
       get: (name, range, options) => storage.get(name.slice(0, 500), range, options),
@@ -157,7 +157,7 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'leaves objects writable',
     foundBy: 'without permission to write',
-    broken: (storage, { root }) => ({
+    injectFault: (storage, { root }) => ({
       ...storage,
       async put(name, parts, options) {
         const outcome = await storage.put(name, parts, options);
@@ -169,26 +169,26 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'claims less than was expected',
     foundBy: 'claims the capabilities',
-    broken: (storage) => ({ ...storage, capabilities: { ...claimed, durableFolders: false } }),
+    injectFault: (storage) => ({ ...storage, capabilities: { ...claimed, durableFolders: false } }),
   },
   {
     does: 'shows its password',
     foundBy: 'no password in it',
-    broken: (storage) => ({ ...storage, url: 'sftp://alice:secret@host/path' }),
+    injectFault: (storage) => ({ ...storage, url: 'sftp://alice:secret@host/path' }),
   },
   {
     does: 'does not see objects from other clients',
     foundBy: 'returns a new object immediately',
-    broken: (storage) => {
-      const known = new Set<string>();
+    injectFault: (storage) => {
+      const namesPutByThisClient = new Set<string>();
       return {
         ...storage,
         async put(name, parts, options) {
-          known.add(name);
+          namesPutByThisClient.add(name);
           return storage.put(name, parts, options);
         },
         get: async (name, range, options) => {
-          if (!known.has(name)) throw notFoundError();
+          if (!namesPutByThisClient.has(name)) throw notFoundError();
           return storage.get(name, range, options);
         },
       };
@@ -197,10 +197,10 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'lists what is half written',
     foundBy: 'a partly written object',
-    broken: (storage, { root }) =>
+    injectFault: (storage, { root }) =>
       withAlteredListings(storage, async (infos, prefix) => {
-        const half = await readFile(path.join(root, 'watched/000')).catch(() => undefined);
-        return half === undefined
+        const firstObjectBytes = await readFile(path.join(root, 'watched/000')).catch(() => undefined);
+        return firstObjectBytes === undefined
           ? infos
           : [...infos, { name: `${prefix}zz`, size: 5, modified: new Date() }];
       }),
@@ -208,12 +208,12 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'keeps working after close',
     foundBy: 'rejects later ones',
-    broken: (storage) => ({ ...storage, close: () => Promise.resolve() }),
+    injectFault: (storage) => ({ ...storage, close: () => Promise.resolve() }),
   },
   {
     does: 'closes before running operations have finished',
     foundBy: 'finishes running operations',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async put(...args) {
         await sleep(500);
@@ -225,17 +225,17 @@ export const putFaults: readonly Fault[] = [
   {
     does: 'fails under many concurrent requests',
     foundBy: 'handles many concurrent requests',
-    broken: (storage) => {
-      let open = 0;
+    injectFault: (storage) => {
+      let runningRequestCount = 0;
       return {
         ...storage,
         async get(...args) {
-          open += 1;
+          runningRequestCount += 1;
           try {
-            if (open > 100) throw new StorageError('storage.busy', 'Too many open files.');
+            if (runningRequestCount > 100) throw new StorageError('storage.busy', 'Too many open files.');
             return await storage.get(...args);
           } finally {
-            open -= 1;
+            runningRequestCount -= 1;
           }
         },
       };

@@ -5,7 +5,7 @@ export const readFaults: readonly Fault[] = [
   {
     does: 'lists by any prefix',
     foundBy: 'rejects a prefix',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async *list(prefix, options) {
         for await (const info of storage.list('', options)) if (info.name.startsWith(prefix)) yield info;
@@ -15,7 +15,7 @@ export const readFaults: readonly Fault[] = [
   {
     does: 'gives fewer bytes when the range goes past the end',
     foundBy: 'refuses a range',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async get(name, range, options) {
         const whole = await storage.get(name, undefined, options);
@@ -26,7 +26,7 @@ export const readFaults: readonly Fault[] = [
   {
     does: 'treats a length of zero as unlimited',
     foundBy: 'reads ranges at the start',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       get: (name, range, options) => storage.get(name, range?.length === 0 ? undefined : range, options),
     }),
@@ -34,7 +34,7 @@ export const readFaults: readonly Fault[] = [
   {
     does: 'treats the length as an end offset',
     foundBy: 'reads ranges at the start',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       get: (name, range, options) =>
         storage.get(
@@ -47,12 +47,12 @@ export const readFaults: readonly Fault[] = [
   {
     does: 'ignores maxBytes',
     foundBy: 'exceeds maxBytes',
-    broken: (storage) => ({ ...storage, get: (name, range) => storage.get(name, range) }),
+    injectFault: (storage) => ({ ...storage, get: (name, range) => storage.get(name, range) }),
   },
   {
     does: 'returns an empty object for a missing one',
     foundBy: 'reports not-found',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       get: async (...args) => storage.get(...args).catch(() => Buffer.alloc(0)),
     }),
@@ -60,7 +60,7 @@ export const readFaults: readonly Fault[] = [
   {
     does: 'gives the same buffer to all',
     foundBy: 'a buffer of its own',
-    broken: (storage) => {
+    injectFault: (storage) => {
       const cache = new Map<string, Buffer>();
       return {
         ...storage,
@@ -75,7 +75,7 @@ export const readFaults: readonly Fault[] = [
   {
     does: 'gives new objects the time of an old one',
     foundBy: 'reports the size of an object',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async stat(...args) {
         const info = await storage.stat(...args);
@@ -86,12 +86,12 @@ export const readFaults: readonly Fault[] = [
   {
     does: 'deletes nothing',
     foundBy: 'removes an object for every client',
-    broken: (storage) => ({ ...storage, delete: () => Promise.resolve() }),
+    injectFault: (storage) => ({ ...storage, delete: () => Promise.resolve() }),
   },
   {
     does: 'also deletes names with the same prefix',
     foundBy: 'removes an object for every client',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async delete(name) {
         for (const info of await listObjectInfos(storage, '')) {
@@ -103,14 +103,14 @@ export const readFaults: readonly Fault[] = [
   {
     does: 'drops deletions under high concurrency',
     foundBy: 'deletes many at once',
-    broken: (storage) => {
-      let asked = 0;
+    injectFault: (storage) => {
+      let runningDeleteCount = 0;
       return {
         ...storage,
         async delete(name, options) {
-          asked += 1;
-          if (asked <= 100) await storage.delete(name, options);
-          asked -= 1;
+          runningDeleteCount += 1;
+          if (runningDeleteCount <= 100) await storage.delete(name, options);
+          runningDeleteCount -= 1;
         },
       };
     },
@@ -118,7 +118,7 @@ export const readFaults: readonly Fault[] = [
   {
     does: 'fails to delete what is not there',
     foundBy: 'deleting a missing object',
-    broken: (storage) => ({
+    injectFault: (storage) => ({
       ...storage,
       async delete(name, options) {
         if ((await storage.stat(name, options)) === undefined) throw notFoundError();
@@ -129,7 +129,7 @@ export const readFaults: readonly Fault[] = [
   {
     does: 'never allows a deleted name to be reused',
     foundBy: 'allows a deleted name',
-    broken: (storage) => {
+    injectFault: (storage) => {
       const deleted = new Set<string>();
       return {
         ...storage,

@@ -52,7 +52,7 @@ export function withDiskHook(before: BeforeCall, disk: Disk = systemDisk): Disk 
 }
 
 function withFileHook(before: BeforeCall, path: string, file: DiskFile): DiskFile {
-  const watched = {
+  const hookedFile = {
     async writev(parts: Uint8Array[]) {
       await before('write', path);
       return file.writev(parts);
@@ -83,5 +83,5 @@ function withFileHook(before: BeforeCall, path: string, file: DiskFile): DiskFil
     },
   };
   // FileHandle's methods are overloaded; only the forms above are used.
-  return watched as unknown as DiskFile;
+  return hookedFile as unknown as DiskFile;
 }

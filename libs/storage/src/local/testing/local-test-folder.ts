@@ -9,13 +9,13 @@ export interface LocalPlace extends StoragePlace {
 }
 
 /** Creates a new folder for one test. */
-export async function createLocalTestFolder(below = tmpdir()): Promise<LocalPlace> {
-  const root = await mkdtemp(path.join(below, 'kloset-storage-'));
+export async function createLocalTestFolder(parentFolder = tmpdir()): Promise<LocalPlace> {
+  const root = await mkdtemp(path.join(parentFolder, 'kloset-storage-'));
   return {
     root,
     address: { url: root },
     open: () => openStorage(root),
-    modeOf: async (name) => (await stat(path.join(root, name))).mode,
+    readPermissionBits: async (name) => (await stat(path.join(root, name))).mode,
     remove: () => rm(root, { recursive: true, force: true }),
   };
 }

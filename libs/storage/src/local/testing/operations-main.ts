@@ -34,7 +34,7 @@ async function performOperation(operation: string): Promise<unknown> {
     case 'now':
       return storage.now().then(() => 'told');
     case 'crowd':
-      return putManyConcurrently(storage, Number(name));
+      return putAndReadBackConcurrently(storage, Number(name));
     case 'mark':
       return emitTraceMarker(name);
     default:
@@ -54,11 +54,11 @@ async function listAll(from: Storage): Promise<string[]> {
   return names;
 }
 
-async function putManyConcurrently(into: Storage, count: number): Promise<number> {
+async function putAndReadBackConcurrently(into: Storage, count: number): Promise<number> {
   const names = Array.from({ length: count }, (_, at) => `crowd/${at}`);
   await Promise.all(names.map((name) => into.put(name, Buffer.from(name))));
-  const all = await Promise.all(names.map((name) => into.get(name)));
-  return all.filter((bytes, at) => bytes.toString() === names[at]).length;
+  const contents = await Promise.all(names.map((name) => into.get(name)));
+  return contents.filter((bytes, at) => bytes.toString() === names[at]).length;
 }
 
 function emitTraceMarker(text: string): string {

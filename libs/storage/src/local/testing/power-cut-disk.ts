@@ -7,9 +7,9 @@ import { type Disk, type DiskFile, systemDisk } from '../disk.ts';
  */
 export interface PowerCutDisk extends Disk {
   /** Whether the file's contents, its name and all its parent folders would survive. */
-  survives(filePath: string): boolean;
+  wouldSurvivePowerCut(filePath: string): boolean;
   /** Whether a deleted name would reappear after a power failure. */
-  wouldComeBack(filePath: string): boolean;
+  wouldReappearAfterPowerCut(filePath: string): boolean;
   /**
    * Names that were linked to unflushed data and could appear with partial contents. This must stay empty.
    */
@@ -22,13 +22,13 @@ interface File {
 
 type Entry = File | 'folder';
 
-export function powerCutDisk(root: string, disk: Disk = systemDisk): PowerCutDisk {
-  const now = new Map<string, Entry>();
-  const afterCut = new Map<string, Entry>();
-  const torn: string[] = [];
+export function createPowerCutDisk(root: string, disk: Disk = systemDisk): PowerCutDisk {
+  const currentEntries = new Map<string, Entry>();
+  const durableEntries = new Map<string, Entry>();
+  const pathsLinkedBeforeFlush: string[] = [];
 
   function trackFlushes(handle: DiskFile, file: File): DiskFile {
-    const watched = {
+    const trackedHandle = {
       async writev(parts: Uint8Array[]) {
         file.flushed = false;
         return handle.writev(parts);
@@ -45,25 +45,25 @@ export function powerCutDisk(root: string, disk: Disk = systemDisk): PowerCutDis
       read: (options: object) => handle.read(options),
       close: () => handle.close(),
     };
-    return watched as unknown as DiskFile;
+    return trackedHandle as unknown as DiskFile;
   }
 
   /** Files that were not created through this disk count as unflushed. */
   function getTrackedFile(filePath: string): File {
-    const known = now.get(filePath);
-    if (known !== undefined && known !== 'folder') return known;
+    const existingEntry = currentEntries.get(filePath);
+    if (existingEntry !== undefined && existingEntry !== 'folder') return existingEntry;
     const file = { flushed: false };
-    now.set(filePath, file);
+    currentEntries.set(filePath, file);
     return file;
   }
 
   return {
     ...disk,
-    torn,
+    torn: pathsLinkedBeforeFlush,
     async create(filePath) {
       const handle = await disk.create(filePath);
       const file = { flushed: false };
-      now.set(filePath, file);
+      currentEntries.set(filePath, file);
       return trackFlushes(handle, file);
     },
     async open(filePath) {
@@ -72,34 +72,36 @@ export function powerCutDisk(root: string, disk: Disk = systemDisk): PowerCutDis
     async link(existing, filePath) {
       await disk.link(existing, filePath);
       const file = getTrackedFile(existing);
-      if (!file.flushed) torn.push(filePath);
-      now.set(filePath, file);
+      if (!file.flushed) pathsLinkedBeforeFlush.push(filePath);
+      currentEntries.set(filePath, file);
     },
     async unlink(filePath) {
       await disk.unlink(filePath);
-      now.delete(filePath);
+      currentEntries.delete(filePath);
     },
     async makeFolder(folder, mode) {
       await disk.makeFolder(folder, mode);
-      now.set(folder, 'folder');
+      currentEntries.set(folder, 'folder');
     },
     async syncFolder(folder) {
       // Entries that change during the flush are not covered by it.
-      const entries = [...now].filter(([name]) => path.dirname(name) === folder);
+      const entries = [...currentEntries].filter(([name]) => path.dirname(name) === folder);
       const names = new Set(entries.map(([name]) => name));
-      const gone = [...afterCut.keys()].filter((name) => path.dirname(name) === folder && !names.has(name));
+      const deletedPaths = [...durableEntries.keys()].filter(
+        (name) => path.dirname(name) === folder && !names.has(name),
+      );
       await disk.syncFolder(folder);
-      for (const [name, entry] of entries) afterCut.set(name, entry);
-      for (const name of gone) afterCut.delete(name);
+      for (const [name, entry] of entries) durableEntries.set(name, entry);
+      for (const name of deletedPaths) durableEntries.delete(name);
     },
-    survives(filePath) {
-      const file = afterCut.get(filePath);
+    wouldSurvivePowerCut(filePath) {
+      const file = durableEntries.get(filePath);
       if (file === undefined || file === 'folder' || !file.flushed) return false;
       for (let folder = path.dirname(filePath); folder !== root; folder = path.dirname(folder)) {
-        if (afterCut.get(folder) !== 'folder') return false;
+        if (durableEntries.get(folder) !== 'folder') return false;
       }
       return true;
     },
-    wouldComeBack: (filePath) => !now.has(filePath) && afterCut.has(filePath),
+    wouldReappearAfterPowerCut: (filePath) => !currentEntries.has(filePath) && durableEntries.has(filePath),
   };
 }

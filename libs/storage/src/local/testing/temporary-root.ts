@@ -4,7 +4,7 @@ import path from 'node:path';
 import { temporaryFolderName } from '../file-tree.ts';
 
 /** Provides a new folder for each test in the calling suite. */
-export function temporaryRoot(): { readonly path: string } {
+export function useTemporaryRootPerTest(): { readonly path: string } {
   const root = { path: '' };
   beforeEach(async () => {
     root.path = await mkdtemp(path.join(tmpdir(), 'kloset-local-'));

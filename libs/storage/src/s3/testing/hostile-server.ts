@@ -8,7 +8,7 @@ export interface HostileServer {
   /** The method and path of each received request. */
   readonly requests: string[];
   /** Sets the handler for all further requests. */
-  answer(listener: (request: IncomingMessage, response: ServerResponse) => void): void;
+  setRequestHandler(listener: (request: IncomingMessage, response: ServerResponse) => void): void;
   stop(): Promise<void>;
 }
 
@@ -27,7 +27,7 @@ export async function startHostileServer(): Promise<HostileServer> {
   return {
     endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     requests,
-    answer(next) {
+    setRequestHandler(next) {
       listener = next;
     },
     async stop() {

@@ -10,7 +10,7 @@ import { openWithCredentials } from './open-with-credentials.ts';
 const [address = '', times = ''] = process.argv.slice(2);
 const storage = openWithCredentials(address);
 
-async function list(): Promise<string> {
+async function tryListObjects(): Promise<string> {
   try {
     for await (const _ of storage.list(''));
     return 'listed';
@@ -20,6 +20,6 @@ async function list(): Promise<string> {
   }
 }
 
-const outcomes = await Promise.all(Array.from({ length: Number(times) }, list));
+const outcomes = await Promise.all(Array.from({ length: Number(times) }, tryListObjects));
 await storage.close();
 process.stdout.write(JSON.stringify([...new Set(outcomes)]));

@@ -52,15 +52,15 @@ export class FakeSftpServer {
     const folder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-odd-server-'));
     fs.mkdirSync(path.join(folder, 'files'));
     const key = generateParsableKeyPair();
-    let connections = 0;
+    let connectionCount = 0;
     const server = new ssh2.Server({ hostKeys: [key.private] }, (client) => {
       // This method is missing from ssh2's type declarations.
       (client as unknown as { setNoDelay(isSet: boolean): void }).setNoDelay(true);
-      connections += 1;
-      client.on('close', () => (connections -= 1));
+      connectionCount += 1;
+      client.on('close', () => (connectionCount -= 1));
       client.on('error', () => undefined);
       client.on('authentication', (context) => {
-        if (connections > (options.connections ?? 100)) client.end();
+        if (connectionCount > (options.connections ?? 100)) client.end();
         else if (context.method === 'password' && options.asks !== 'keyboard-interactive')
           acceptIf(context.password === PASSWORD, context);
         else if (context.method === 'keyboard-interactive' && options.asks !== 'password')
@@ -71,15 +71,19 @@ export class FakeSftpServer {
         const session = accept();
         const { insteadOfSftp } = options;
         if (insteadOfSftp === undefined)
-          session.on('sftp', (acceptSftp) => serveSftpRequests(acceptSftp(), options, odd.asked));
+          session.on('sftp', (acceptSftp) => serveSftpRequests(acceptSftp(), options, fakeServer.asked));
         else session.on('subsystem', (acceptChannel) => insteadOfSftp(acceptChannel()));
       });
     });
     const [, publicKey] = key.public.split(' ');
-    const odd = new FakeSftpServer(folder, server, formatFingerprint(Buffer.from(publicKey!, 'base64')));
-    fs.writeFileSync(odd.passwordFile, `${PASSWORD}\n`);
+    const fakeServer = new FakeSftpServer(
+      folder,
+      server,
+      formatFingerprint(Buffer.from(publicKey!, 'base64')),
+    );
+    fs.writeFileSync(fakeServer.passwordFile, `${PASSWORD}\n`);
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    return odd;
+    return fakeServer;
   }
 
   get port(): number {
@@ -107,31 +111,34 @@ function acceptIf(isRight: boolean, context: { accept(): void; reject(): void })
 function serveSftpRequests(
   sftp: SFTPWrapper,
   options: FakeSftpServerOptions,
-  asked: Map<string, number>,
+  requestCounts: Map<string, number>,
 ): void {
-  const open = new Map<number, { fd: number } | { names: string[] | undefined; folder: string }>();
+  const openHandles = new Map<number, { fd: number } | { names: string[] | undefined; folder: string }>();
   const registerHandle = (entry: { fd: number } | { names: string[]; folder: string }): Buffer => {
-    const number = open.size;
-    open.set(number, entry);
+    const handleId = openHandles.size;
+    openHandles.set(handleId, entry);
     const handle = Buffer.alloc(4);
-    handle.writeUInt32BE(number);
+    handle.writeUInt32BE(handleId);
     return handle;
   };
-  const getFd = (handle: Buffer): number => (open.get(handle.readUInt32BE()) as { fd: number }).fd;
+  const getFd = (handle: Buffer): number => (openHandles.get(handle.readUInt32BE()) as { fd: number }).fd;
 
   /** Registers a handler. It answers with an OK status unless `work` returns its own response. */
-  const on = (event: string, work: (id: number, ...args: never[]) => (() => void) | undefined): void => {
+  const registerRequestHandler = (
+    event: string,
+    work: (id: number, ...args: never[]) => (() => void) | undefined,
+  ): void => {
     sftp.on(event as 'READ', (id: number, ...args: unknown[]) => {
-      asked.set(event, (asked.get(event) ?? 0) + 1);
-      const hostile = options.hostile?.[event as Requests];
-      if (hostile !== undefined) {
-        hostile(sftp, id, args[0] as Buffer, args[1] as number, args[2] as number);
+      requestCounts.set(event, (requestCounts.get(event) ?? 0) + 1);
+      const hostileHandler = options.hostile?.[event as Requests];
+      if (hostileHandler !== undefined) {
+        hostileHandler(sftp, id, args[0] as Buffer, args[1] as number, args[2] as number);
         return;
       }
       try {
-        const answer = work(id, ...(args as never[]));
-        if (answer === undefined) sftp.status(id, STATUS_CODE.OK);
-        else answer();
+        const sendResponse = work(id, ...(args as never[]));
+        if (sendResponse === undefined) sftp.status(id, STATUS_CODE.OK);
+        else sendResponse();
       } catch (error) {
         const { code } = error as NodeJS.ErrnoException;
         if (code === 'ENOENT' || code === 'ENOTDIR') sftp.status(id, STATUS_CODE.NO_SUCH_FILE);
@@ -139,40 +146,49 @@ function serveSftpRequests(
       }
     });
   };
-  on('REALPATH', (id) => () => sftp.name(id, [{ filename: '/', longname: '/', attrs: {} as Attributes }]));
-  on('LSTAT', (id, file: string) => () => sftp.attrs(id, toAttributes(fs.lstatSync(file))));
-  on('STAT', (id, file: string) => () => sftp.attrs(id, toAttributes(fs.statSync(file))));
-  on('FSTAT', (id, handle: Buffer) => () => sftp.attrs(id, toAttributes(fs.fstatSync(getFd(handle)))));
-  on('FSETSTAT', (_id, handle: Buffer, attrs: Attributes) => {
+  registerRequestHandler(
+    'REALPATH',
+    (id) => () => sftp.name(id, [{ filename: '/', longname: '/', attrs: {} as Attributes }]),
+  );
+  registerRequestHandler(
+    'LSTAT',
+    (id, file: string) => () => sftp.attrs(id, toAttributes(fs.lstatSync(file))),
+  );
+  registerRequestHandler('STAT', (id, file: string) => () => sftp.attrs(id, toAttributes(fs.statSync(file))));
+  registerRequestHandler(
+    'FSTAT',
+    (id, handle: Buffer) => () => sftp.attrs(id, toAttributes(fs.fstatSync(getFd(handle)))),
+  );
+  registerRequestHandler('FSETSTAT', (_id, handle: Buffer, attrs: Attributes) => {
     fs.fchmodSync(getFd(handle), attrs.mode);
     return undefined;
   });
-  on(
+  registerRequestHandler(
     'OPEN',
     (id, file: string, flags: number) => () =>
       sftp.handle(id, registerHandle({ fd: fs.openSync(file, flagsToString(flags)!) })),
   );
-  on('READ', (id, handle: Buffer, offset: number, length: number) => {
+  registerRequestHandler('READ', (id, handle: Buffer, offset: number, length: number) => {
     const bytes = Buffer.alloc(length);
     const count = fs.readSync(getFd(handle), bytes, 0, length, offset);
     if (count === 0) return () => sftp.status(id, STATUS_CODE.EOF);
     return () => sftp.data(id, bytes.subarray(0, count));
   });
-  on('WRITE', (_id, handle: Buffer, offset: number, bytes: Buffer) => {
+  registerRequestHandler('WRITE', (_id, handle: Buffer, offset: number, bytes: Buffer) => {
     fs.writeSync(getFd(handle), bytes, 0, bytes.length, offset);
     return undefined;
   });
-  on('CLOSE', (_id, handle: Buffer) => {
-    const entry = open.get(handle.readUInt32BE())!;
+  registerRequestHandler('CLOSE', (_id, handle: Buffer) => {
+    const entry = openHandles.get(handle.readUInt32BE())!;
     if ('fd' in entry) fs.closeSync(entry.fd);
     return undefined;
   });
-  on(
+  registerRequestHandler(
     'OPENDIR',
     (id, folder: string) => () => sftp.handle(id, registerHandle({ names: fs.readdirSync(folder), folder })),
   );
-  on('READDIR', (id, handle: Buffer) => {
-    const entry = open.get(handle.readUInt32BE()) as { names: string[] | undefined; folder: string };
+  registerRequestHandler('READDIR', (id, handle: Buffer) => {
+    const entry = openHandles.get(handle.readUInt32BE()) as { names: string[] | undefined; folder: string };
     const names = entry.names?.splice(0, 100) ?? [];
     if (names.length === 0) return () => sftp.status(id, STATUS_CODE.EOF);
     // Omit the file types, as some servers do.
@@ -182,19 +198,19 @@ function serveSftpRequests(
         names.map((filename) => ({ filename, longname: filename, attrs: {} as Attributes })),
       );
   });
-  on('MKDIR', (_id, folder: string) => {
+  registerRequestHandler('MKDIR', (_id, folder: string) => {
     fs.mkdirSync(folder);
     return undefined;
   });
-  on('RMDIR', (_id, folder: string) => {
+  registerRequestHandler('RMDIR', (_id, folder: string) => {
     fs.rmdirSync(folder);
     return undefined;
   });
-  on('REMOVE', (_id, file: string) => {
+  registerRequestHandler('REMOVE', (_id, file: string) => {
     fs.unlinkSync(file);
     return undefined;
   });
-  on('RENAME', (_id, from: string, to: string) => {
+  registerRequestHandler('RENAME', (_id, from: string, to: string) => {
     if (options.renameOverwrites !== true && fs.existsSync(to)) {
       throw Object.assign(new Error('taken'), options.renameSays === 'denied' ? { code: 'EACCES' } : {});
     }

@@ -1,19 +1,19 @@
 import { type KubeObject } from '../kube-object.ts';
-import { isoTime, objectMeta, encodeTime } from '../metadata.ts';
+import { isoTime, encodeObjectMeta, encodeTime } from '../metadata.ts';
 import { mapField, varintField, encodeStorageEnvelope, textField, repeatedField } from '../protobuf.ts';
 import { createRandom } from '../random.ts';
 import { PARTS, TEAMS, WORDS, ZONES } from '../vocabulary.ts';
-import { appLabels, quantities, templateHash, uid } from './common.ts';
+import { appLabels, encodeQuantityMap, templateHash, uidFromSeed } from './common.ts';
 
 /** core/v1 Node: its images and conditions make it large, its heartbeat makes it change. */
 export function nodeValue(node: KubeObject): Buffer {
-  const choose = createRandom(node.seed);
-  const zone = choose.pick(ZONES);
-  const address = `10.0.${choose.between(0, 7)}.${choose.between(4, 250)}`;
-  const size = { cpu: '16', memory: '65841212Ki', 'ephemeral-storage': '203056560Ki', pods: '110' };
-  const meta = objectMeta({
+  const random = createRandom(node.seed);
+  const zone = random.pick(ZONES);
+  const address = `10.0.${random.between(0, 7)}.${random.between(4, 250)}`;
+  const capacity = { cpu: '16', memory: '65841212Ki', 'ephemeral-storage': '203056560Ki', pods: '110' };
+  const meta = encodeObjectMeta({
     name: node.name,
-    uid: uid(node.seed ^ 2),
+    uid: uidFromSeed(node.seed ^ 2),
     created: node.created,
     labels: {
       'beta.kubernetes.io/arch': 'amd64',
@@ -21,12 +21,12 @@ export function nodeValue(node: KubeObject): Buffer {
       'kubernetes.io/arch': 'amd64',
       'kubernetes.io/hostname': node.name,
       'kubernetes.io/os': 'linux',
-      'node.kubernetes.io/instance-type': choose.pick(['general-16', 'memory-16']),
+      'node.kubernetes.io/instance-type': random.pick(['general-16', 'memory-16']),
       'topology.kubernetes.io/region': 'eu-west-1',
       'topology.kubernetes.io/zone': zone,
     },
     annotations: {
-      'csi.volume.kubernetes.io/nodeid': JSON.stringify({ 'disk.csi.example.net': `i-${choose.hex(17)}` }),
+      'csi.volume.kubernetes.io/nodeid': JSON.stringify({ 'disk.csi.example.net': `i-${random.hex(17)}` }),
       'node.alpha.kubernetes.io/ttl': '0',
       'volumes.kubernetes.io/controller-managed-attach-detach': 'true',
     },
@@ -44,14 +44,14 @@ export function nodeValue(node: KubeObject): Buffer {
     ],
   });
   const spec =
-    textField(1, `10.244.${choose.between(0, 255)}.0/24`) +
-    textField(3, `cloud:///${zone}/i-${choose.hex(17)}`);
-  const images = Array.from({ length: choose.between(35, 50) }, () => {
-    const name = `registry.example.net/${choose.pick(TEAMS)}/${choose.pick(TEAMS)}-${choose.pick(PARTS)}`;
-    const version = `${name}:v2.${choose.between(0, 29)}.${choose.between(1, 9)}`;
+    textField(1, `10.244.${random.between(0, 255)}.0/24`) +
+    textField(3, `cloud:///${zone}/i-${random.hex(17)}`);
+  const images = Array.from({ length: random.between(35, 50) }, () => {
+    const name = `registry.example.net/${random.pick(TEAMS)}/${random.pick(TEAMS)}-${random.pick(PARTS)}`;
+    const taggedImage = `${name}:v2.${random.between(0, 29)}.${random.between(1, 9)}`;
     return (
-      repeatedField(1, [`${name}@sha256:${choose.hex(64)}`, version]) +
-      varintField(2, choose.between(9_000_000, 900_000_000))
+      repeatedField(1, [`${name}@sha256:${random.hex(64)}`, taggedImage]) +
+      varintField(2, random.between(9_000_000, 900_000_000))
     );
   });
   const conditions = ['MemoryPressure', 'DiskPressure', 'PIDPressure', 'Ready'].map((type) =>
@@ -75,7 +75,7 @@ export function nodeValue(node: KubeObject): Buffer {
     'amd64',
   ];
   const status = [
-    quantities(1, size) + quantities(2, { ...size, cpu: '15890m' }),
+    encodeQuantityMap(1, capacity) + encodeQuantityMap(2, { ...capacity, cpu: '15890m' }),
     repeatedField(4, conditions),
     repeatedField(5, [
       textField(1, 'InternalIP') + textField(2, address),
@@ -83,7 +83,7 @@ export function nodeValue(node: KubeObject): Buffer {
     ]),
     textField(
       7,
-      [choose.hex(32), choose.uuid(), choose.uuid(), ...info]
+      [random.hex(32), random.uuid(), random.uuid(), ...info]
         .map((fact, at) => textField(at + 1, fact))
         .join(''),
     ),
@@ -94,15 +94,15 @@ export function nodeValue(node: KubeObject): Buffer {
 
 /** core/v1 Service. */
 export function serviceValue(service: KubeObject): Buffer {
-  const choose = createRandom(service.seed);
-  const ip = `10.96.${choose.between(0, 255)}.${choose.between(1, 254)}`;
-  const port = (name: string, from: number): string =>
+  const random = createRandom(service.seed);
+  const ip = `10.96.${random.between(0, 255)}.${random.between(1, 254)}`;
+  const encodeServicePort = (name: string, portNumber: number): string =>
     textField(1, name) +
     textField(2, 'TCP') +
-    varintField(3, from) +
+    varintField(3, portNumber) +
     textField(4, varintField(1, 1) + varintField(2, 0) + textField(3, name));
   const spec = [
-    repeatedField(1, [port('http', 80), port('metrics', 9090)]),
+    repeatedField(1, [encodeServicePort('http', 80), encodeServicePort('metrics', 9090)]),
     mapField(2, { 'app.kubernetes.io/name': service.app.name }),
     textField(3, ip) +
       textField(4, 'ClusterIP') +
@@ -119,7 +119,9 @@ export function serviceValue(service: KubeObject): Buffer {
   return encodeStorageEnvelope(
     'v1',
     'Service',
-    textField(1, ownedMeta(service, 'helm', fields)) + textField(2, spec) + textField(3, textField(1, '')),
+    textField(1, encodeHelmObjectMeta(service, 'helm', fields)) +
+      textField(2, spec) +
+      textField(3, textField(1, '')),
   );
 }
 
@@ -130,17 +132,17 @@ export function serviceValue(service: KubeObject): Buffer {
 export function endpointSliceValue(slice: KubeObject): Buffer {
   const { app } = slice;
   const endpoints = Array.from({ length: app.replicas }, (_, at) => {
-    const choose = createRandom(app.seed ^ (at * 1009) ^ (app.revision * 31));
+    const random = createRandom(app.seed ^ (at * 1009) ^ (app.revision * 31));
     const ready = slice.changes % 2 === 0 || at > 0 ? 1 : 0;
-    const pod = `${app.name}-${templateHash(app, app.revision)}-${choose.suffix(5)}`;
+    const pod = `${app.name}-${templateHash(app, app.revision)}-${random.suffix(5)}`;
     return [
-      textField(1, `10.244.${choose.between(0, 255)}.${choose.between(2, 254)}`),
+      textField(1, `10.244.${random.between(0, 255)}.${random.between(2, 254)}`),
       textField(2, varintField(1, ready) + varintField(2, ready) + varintField(3, 0)),
       textField(
         4,
-        textField(1, 'Pod') + textField(2, app.namespace) + textField(3, pod) + textField(4, choose.uuid()),
+        textField(1, 'Pod') + textField(2, app.namespace) + textField(3, pod) + textField(4, random.uuid()),
       ),
-      textField(6, `node-${choose.between(1, 80)}`) + textField(7, choose.pick(ZONES)),
+      textField(6, `node-${random.between(1, 80)}`) + textField(7, random.pick(ZONES)),
     ].join('');
   });
   const ports = ['http', 'metrics'].map(
@@ -150,7 +152,7 @@ export function endpointSliceValue(slice: KubeObject): Buffer {
     '{"f:addressType":{},"f:endpoints":{},"f:metadata":{"f:generateName":{},"f:labels":{".":{},' +
     '"f:endpointslice.kubernetes.io/managed-by":{},"f:kubernetes.io/service-name":{}},"f:ownerReferences":{}},"f:ports":{}}';
   const body =
-    textField(1, ownedMeta(slice, 'kube-controller-manager', fields)) +
+    textField(1, encodeHelmObjectMeta(slice, 'kube-controller-manager', fields)) +
     repeatedField(2, endpoints) +
     repeatedField(3, ports);
   return encodeStorageEnvelope('discovery.k8s.io/v1', 'EndpointSlice', body + textField(4, 'IPv4'));
@@ -162,7 +164,7 @@ export function serviceAccountValue(account: KubeObject): Buffer {
   return encodeStorageEnvelope(
     'v1',
     'ServiceAccount',
-    textField(1, ownedMeta(account, 'helm', fields)) + varintField(4, 1),
+    textField(1, encodeHelmObjectMeta(account, 'helm', fields)) + varintField(4, 1),
   );
 }
 
@@ -179,36 +181,36 @@ export function roleBindingValue(binding: KubeObject): Buffer {
   return encodeStorageEnvelope(
     `${group}/v1`,
     'RoleBinding',
-    textField(1, ownedMeta(binding, 'helm', fields)) + textField(2, subject) + textField(3, role),
+    textField(1, encodeHelmObjectMeta(binding, 'helm', fields)) + textField(2, subject) + textField(3, role),
   );
 }
 
 /** apiextensions.k8s.io/v1 CustomResourceDefinition. It is stored as JSON, and its schema makes it large. */
 export function customResourceDefinitionValue(definition: KubeObject): Buffer {
-  const choose = createRandom(definition.seed);
+  const random = createRandom(definition.seed);
   const [plural = '', ...group] = definition.name.split('.');
-  const schema = (depth: number): object => ({
-    description: `The ${choose.pick(WORDS)} that limits how a ${choose.pick(WORDS)} is bound to its ${choose.pick(WORDS)}.`,
+  const generateSchema = (depth: number): object => ({
+    description: `The ${random.pick(WORDS)} that limits how a ${random.pick(WORDS)} is bound to its ${random.pick(WORDS)}.`,
     type: 'object',
     properties: Object.fromEntries(
       Array.from({ length: 5 }, () => [
-        `${choose.pick(WORDS)}${depth}`,
+        `${random.pick(WORDS)}${depth}`,
         depth === 0
           ? {
-              description: `Whether the ${choose.pick(WORDS)} may exceed the ${choose.pick(WORDS)}. Defaults to the value of the ${choose.pick(WORDS)}.`,
-              type: choose.pick(['string', 'integer', 'boolean']),
+              description: `Whether the ${random.pick(WORDS)} may exceed the ${random.pick(WORDS)}. Defaults to the value of the ${random.pick(WORDS)}.`,
+              type: random.pick(['string', 'integer', 'boolean']),
             }
-          : schema(depth - 1),
+          : generateSchema(depth - 1),
       ]),
     ),
-    required: [`${choose.pick(WORDS)}${depth}`],
+    required: [`${random.pick(WORDS)}${depth}`],
   });
-  return json({
+  return encodeJsonLine({
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
     metadata: {
       name: definition.name,
-      uid: uid(definition.seed),
+      uid: uidFromSeed(definition.seed),
       creationTimestamp: isoTime(definition.created),
       annotations: { 'controller-gen.kubebuilder.io/version': 'v0.16.4' },
     },
@@ -216,21 +218,21 @@ export function customResourceDefinitionValue(definition: KubeObject): Buffer {
       group: group.join('.'),
       names: { plural, kind: plural, listKind: `${plural}List` },
       scope: 'Namespaced',
-      versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: schema(3) } }],
+      versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: generateSchema(3) } }],
     },
   });
 }
 
 /** A custom resource. It is stored as JSON, and its controller updates its status occasionally. */
 export function customResourceValue(resource: KubeObject): Buffer {
-  const choose = createRandom(resource.seed);
+  const random = createRandom(resource.seed);
   const { app } = resource;
-  const routes = Array.from({ length: choose.between(4, 22) }, () => ({
-    name: `${choose.pick(WORDS)}-${choose.suffix(5)}`,
+  const routes = Array.from({ length: random.between(4, 22) }, () => ({
+    name: `${random.pick(WORDS)}-${random.suffix(5)}`,
     match: [
       {
-        uri: { prefix: `/${choose.pick(WORDS)}/${choose.pick(WORDS)}` },
-        headers: { [`x-${choose.pick(WORDS)}`]: { exact: choose.hex(12) } },
+        uri: { prefix: `/${random.pick(WORDS)}/${random.pick(WORDS)}` },
+        headers: { [`x-${random.pick(WORDS)}`]: { exact: random.hex(12) } },
       },
     ],
     route: [
@@ -239,14 +241,14 @@ export function customResourceValue(resource: KubeObject): Buffer {
         weight: 100,
       },
     ],
-    timeout: `${choose.between(1, 60)}s`,
+    timeout: `${random.between(1, 60)}s`,
     retries: {
-      attempts: choose.between(1, 5),
+      attempts: random.between(1, 5),
       perTryTimeout: '2s',
       retryOn: 'gateway-error,connect-failure',
     },
   }));
-  return json({
+  return encodeJsonLine({
     apiVersion: 'networking.example.net/v1',
     kind: 'Route',
     metadata: {
@@ -269,7 +271,7 @@ export function customResourceValue(resource: KubeObject): Buffer {
       ],
       name: resource.name,
       namespace: resource.namespace,
-      uid: uid(resource.seed),
+      uid: uidFromSeed(resource.seed),
     },
     spec: { gateways: ['mesh/public'], hosts: [`${app.name}.example.net`], http: routes },
     status: {
@@ -288,11 +290,11 @@ export function customResourceValue(resource: KubeObject): Buffer {
   });
 }
 
-function ownedMeta(object: KubeObject, manager: string, fields: string): string {
-  return objectMeta({
+function encodeHelmObjectMeta(object: KubeObject, manager: string, fields: string): string {
+  return encodeObjectMeta({
     name: object.name,
     namespace: object.namespace,
-    uid: uid(object.seed),
+    uid: uidFromSeed(object.seed),
     generation: 1 + object.changes,
     created: object.created,
     labels: appLabels(object.app),
@@ -304,6 +306,6 @@ function ownedMeta(object: KubeObject, manager: string, fields: string): string 
   });
 }
 
-function json(object: object): Buffer {
+function encodeJsonLine(object: object): Buffer {
   return Buffer.from(`${JSON.stringify(object)}\n`);
 }

@@ -17,7 +17,7 @@ export function chartVersion(app: App): string {
   return `1.${app.seed % 20}.${app.seed % 7}`;
 }
 
-export function image(app: App, revision: number): string {
+export function formatImageReference(app: App, revision: number): string {
   return `${REGISTRY}/${app.namespace}/${app.name}:v2.${app.seed % 30}.${revision}`;
 }
 
@@ -27,16 +27,16 @@ export function imageDigest(app: App, revision: number): string {
 
 /** The hash that a deployment gives to the replica set and pods of one revision. */
 export function templateHash(app: App, revision: number): string {
-  const digits = createRandom(app.seed ^ (revision * 104_729));
-  return digits.hex(1) + digits.suffix(8);
+  const random = createRandom(app.seed ^ (revision * 104_729));
+  return random.hex(1) + random.suffix(8);
 }
 
-export function uid(seed: number): string {
+export function uidFromSeed(seed: number): string {
   return createRandom(seed ^ 0x5eed).uuid();
 }
 
 /** resource.Quantity as protobuf. */
-export function quantities(field: number, values: Readonly<Record<string, string>>): Message {
+export function encodeQuantityMap(field: number, values: Readonly<Record<string, string>>): Message {
   return Object.entries(values)
     .map(([name, value]) => textField(field, textField(1, name) + textField(2, textField(1, value))))
     .join('');

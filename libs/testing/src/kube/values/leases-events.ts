@@ -1,21 +1,21 @@
 import { type KubeObject } from '../kube-object.ts';
-import { objectMeta, encodeTime } from '../metadata.ts';
+import { encodeObjectMeta, encodeTime } from '../metadata.ts';
 import { type Message, varintField, encodeStorageEnvelope, textField } from '../protobuf.ts';
 import { createRandom } from '../random.ts';
-import { uid } from './common.ts';
+import { uidFromSeed } from './common.ts';
 
 /** coordination.k8s.io/v1 Lease of a node's kubelet or of an elected leader: only times change. */
 export function leaseValue(lease: KubeObject): Buffer {
-  const ofNode = lease.kind === 'nodeLease';
-  const manager = ofNode ? 'kubelet' : lease.name;
-  const holder = ofNode ? lease.name : `control-plane-1_${uid(lease.seed ^ 1)}`;
-  const meta = objectMeta({
+  const isNodeLease = lease.kind === 'nodeLease';
+  const manager = isNodeLease ? 'kubelet' : lease.name;
+  const holder = isNodeLease ? lease.name : `control-plane-1_${uidFromSeed(lease.seed ^ 1)}`;
+  const meta = encodeObjectMeta({
     name: lease.name,
     namespace: lease.namespace,
-    uid: uid(lease.seed),
+    uid: uidFromSeed(lease.seed),
     created: lease.created,
-    owner: ofNode
-      ? { apiVersion: 'v1', kind: 'Node', name: lease.name, uid: uid(lease.seed ^ 2) }
+    owner: isNodeLease
+      ? { apiVersion: 'v1', kind: 'Node', name: lease.name, uid: uidFromSeed(lease.seed ^ 2) }
       : undefined,
     managed: [
       {
@@ -28,9 +28,12 @@ export function leaseValue(lease: KubeObject): Buffer {
     ],
   });
   const spec = [
-    textField(1, holder) + varintField(2, ofNode ? 40 : 15),
-    textField(3, microTime(lease.created, 0)),
-    textField(4, microTime(lease.changedAt, createRandom(lease.seed ^ lease.changes).between(0, 999_999))),
+    textField(1, holder) + varintField(2, isNodeLease ? 40 : 15),
+    textField(3, encodeMicroTime(lease.created, 0)),
+    textField(
+      4,
+      encodeMicroTime(lease.changedAt, createRandom(lease.seed ^ lease.changes).between(0, 999_999)),
+    ),
     varintField(5, 1),
   ].join('');
   return encodeStorageEnvelope('coordination.k8s.io/v1', 'Lease', textField(1, meta) + textField(2, spec));
@@ -39,43 +42,43 @@ export function leaseValue(lease: KubeObject): Buffer {
 /** core/v1 Event, about one of the application's pods. */
 export function eventValue(event: KubeObject, nodeName: string): Buffer {
   const { app } = event;
-  const choose = createRandom(event.seed);
-  const [type, reason, component, message] = choose.pick(EVENT_TEMPLATES);
-  const about = `${app.name}-${choose.suffix(9)}-${choose.suffix(5)}`;
-  const source = component === 'kubelet' ? nodeName : '';
-  const words = message
-    .replace('POD', `${app.namespace}/${about}`)
+  const random = createRandom(event.seed);
+  const [type, reason, component, message] = random.pick(EVENT_TEMPLATES);
+  const podName = `${app.name}-${random.suffix(9)}-${random.suffix(5)}`;
+  const sourceHost = component === 'kubelet' ? nodeName : '';
+  const messageText = message
+    .replace('POD', `${app.namespace}/${podName}`)
     .replace('NODE', nodeName)
     .replace('IMAGE', `registry.example.net/${app.namespace}/${app.name}:v2.${app.seed % 30}.${app.revision}`)
-    .replace('IP', `10.244.${choose.between(0, 255)}.${choose.between(2, 254)}`)
-    .replace('MS', String(choose.between(100, 9000)));
-  const meta = objectMeta({
+    .replace('IP', `10.244.${random.between(0, 255)}.${random.between(2, 254)}`)
+    .replace('MS', String(random.between(100, 9000)));
+  const meta = encodeObjectMeta({
     name: event.name,
     namespace: event.namespace,
-    uid: uid(event.seed),
+    uid: uidFromSeed(event.seed),
     created: event.created,
     managed: [{ manager: component, apiVersion: 'v1', time: event.created, fields: EVENT_FIELDS }],
   });
-  const involved: Message = [
+  const involvedObject: Message = [
     textField(1, 'Pod') +
       textField(2, app.namespace) +
-      textField(3, about) +
-      textField(4, uid(event.seed ^ 3)),
-    textField(5, 'v1') + textField(6, String(choose.between(1_000_000, 9_999_999))),
+      textField(3, podName) +
+      textField(4, uidFromSeed(event.seed ^ 3)),
+    textField(5, 'v1') + textField(6, String(random.between(1_000_000, 9_999_999))),
     textField(7, component === 'kubelet' ? `spec.containers{${app.name}}` : ''),
   ].join('');
   const body = [
-    textField(1, meta) + textField(2, involved) + textField(3, reason) + textField(4, words),
-    textField(5, textField(1, component) + textField(2, source)),
+    textField(1, meta) + textField(2, involvedObject) + textField(3, reason) + textField(4, messageText),
+    textField(5, textField(1, component) + textField(2, sourceHost)),
     textField(6, encodeTime(event.created)) +
       textField(7, encodeTime(event.created)) +
-      varintField(8, choose.between(1, 9)),
-    textField(9, type) + textField(14, component) + textField(15, source),
+      varintField(8, random.between(1, 9)),
+    textField(9, type) + textField(14, component) + textField(15, sourceHost),
   ].join('');
   return encodeStorageEnvelope('v1', 'Event', body);
 }
 
-function microTime(seconds: number, micros: number): Message {
+function encodeMicroTime(seconds: number, micros: number): Message {
   return varintField(1, seconds) + varintField(2, micros * 1000);
 }
 

@@ -2,11 +2,11 @@ import { type App } from '../kube-object.ts';
 import { type Message, varintField, textField, repeatedField } from '../protobuf.ts';
 import { type Random, createRandom } from '../random.ts';
 import { WORDS } from '../vocabulary.ts';
-import { image, quantities } from './common.ts';
+import { formatImageReference, encodeQuantityMap } from './common.ts';
 
 /** core/v1 PodSpec, as used in pods, replica sets, deployments and jobs. */
 export function podSpec(app: App, revision: number, nodeName?: string, tokenVolume?: string): Message {
-  const choose = createRandom(app.seed);
+  const random = createRandom(app.seed);
   return [
     textField(
       1,
@@ -17,9 +17,9 @@ export function podSpec(app: App, revision: number, nodeName?: string, tokenVolu
     ),
     textField(1, encodeVolume('tls', textField(6, textField(1, `${app.name}-tls`) + varintField(3, 420)))),
     textField(1, encodeVolume('tmp', textField(2, textField(1, '')))),
-    textField(1, tokenVolume && encodeVolume(tokenVolume, projectedToken())),
-    textField(2, mainContainer(app, revision, choose, tokenVolume)),
-    textField(2, choose.oneIn(3) ? proxyContainer(tokenVolume) : undefined),
+    textField(1, tokenVolume && encodeVolume(tokenVolume, encodeProjectedTokenSource())),
+    textField(2, mainContainer(app, revision, random, tokenVolume)),
+    textField(2, random.oneIn(3) ? proxyContainer(tokenVolume) : undefined),
     textField(3, 'Always'),
     varintField(4, 30),
     textField(6, 'ClusterFirst'),
@@ -47,33 +47,36 @@ export function podTemplate(app: App, revision: number, meta: Message): Message 
   return textField(1, meta) + textField(2, podSpec(app, revision));
 }
 
-function mainContainer(app: App, revision: number, choose: Random, tokenVolume?: string): Message {
-  const variables = Array.from({ length: 12 + (app.seed % 40) }, () => encodeEnvVariable(app, choose));
+function mainContainer(app: App, revision: number, random: Random, tokenVolume?: string): Message {
+  const variables = Array.from({ length: 12 + (app.seed % 40) }, () => encodeEnvVariable(app, random));
   return [
     textField(1, app.name),
-    textField(2, image(app, revision)),
+    textField(2, formatImageReference(app, revision)),
     repeatedField(3, [`/usr/local/bin/${app.name}`]),
     repeatedField(4, [
       'serve',
       '--config=/etc/app/config.yaml',
-      `--log-level=${choose.pick(['info', 'warn'])}`,
+      `--log-level=${random.pick(['info', 'warn'])}`,
     ]),
     repeatedField(6, [
       textField(1, 'http') + varintField(2, 0) + varintField(3, 8080) + textField(4, 'TCP'),
       textField(1, 'metrics') + varintField(2, 0) + varintField(3, 9090) + textField(4, 'TCP'),
     ]),
     repeatedField(7, variables),
-    repeatedField(7, ['POD_NAME', 'POD_NAMESPACE', 'POD_IP'].map(downwardVariable)),
+    repeatedField(7, ['POD_NAME', 'POD_NAMESPACE', 'POD_IP'].map(encodeDownwardApiVariable)),
     textField(
       8,
-      quantities(1, { cpu: `${choose.between(1, 4)}`, memory: `${choose.between(1, 8) * 256}Mi` }) +
-        quantities(2, { cpu: `${choose.between(1, 9) * 50}m`, memory: `${choose.between(1, 8) * 128}Mi` }),
+      encodeQuantityMap(1, { cpu: `${random.between(1, 4)}`, memory: `${random.between(1, 8) * 256}Mi` }) +
+        encodeQuantityMap(2, {
+          cpu: `${random.between(1, 9) * 50}m`,
+          memory: `${random.between(1, 8) * 128}Mi`,
+        }),
     ),
     repeatedField(9, [
       encodeVolumeMount('config', '/etc/app', true),
       encodeVolumeMount('tls', '/etc/tls', true),
       encodeVolumeMount('tmp', '/tmp', false),
-      ...(tokenVolume === undefined ? [] : [tokenMount(tokenVolume)]),
+      ...(tokenVolume === undefined ? [] : [encodeTokenMount(tokenVolume)]),
     ]),
     textField(10, encodeHttpProbe('/healthz', 30)),
     textField(11, encodeHttpProbe('/readyz', 5)),
@@ -104,13 +107,16 @@ function proxyContainer(tokenVolume: string | undefined): Message {
     ]),
     repeatedField(
       7,
-      ['POD_NAME', 'POD_NAMESPACE', 'INSTANCE_IP', 'HOST_IP', 'ISTIO_CPU_LIMIT'].map(downwardVariable),
+      ['POD_NAME', 'POD_NAMESPACE', 'INSTANCE_IP', 'HOST_IP', 'ISTIO_CPU_LIMIT'].map(
+        encodeDownwardApiVariable,
+      ),
     ),
     textField(
       8,
-      quantities(1, { cpu: '2', memory: '1Gi' }) + quantities(2, { cpu: '100m', memory: '128Mi' }),
+      encodeQuantityMap(1, { cpu: '2', memory: '1Gi' }) +
+        encodeQuantityMap(2, { cpu: '100m', memory: '128Mi' }),
     ),
-    repeatedField(9, tokenVolume === undefined ? [] : [tokenMount(tokenVolume)]),
+    repeatedField(9, tokenVolume === undefined ? [] : [encodeTokenMount(tokenVolume)]),
     textField(11, encodeHttpProbe('/healthz/ready', 15)),
     textField(13, '/dev/termination-log'),
     textField(14, 'IfNotPresent'),
@@ -118,19 +124,19 @@ function proxyContainer(tokenVolume: string | undefined): Message {
   ].join('');
 }
 
-function encodeEnvVariable(app: App, choose: Random): Message {
-  const name = `${choose.pick(WORDS)}_${choose.pick(WORDS)}`.toUpperCase();
-  const value = choose.pick([
-    `http://${choose.pick(WORDS)}-${app.name}.${app.namespace}.svc.cluster.local:8080`,
-    `${choose.between(1, 600)}s`,
-    `${choose.between(1, 5000)}`,
-    choose.pick(['true', 'false']),
-    `${choose.pick(WORDS)}-${choose.pick(WORDS)}`,
+function encodeEnvVariable(app: App, random: Random): Message {
+  const name = `${random.pick(WORDS)}_${random.pick(WORDS)}`.toUpperCase();
+  const value = random.pick([
+    `http://${random.pick(WORDS)}-${app.name}.${app.namespace}.svc.cluster.local:8080`,
+    `${random.between(1, 600)}s`,
+    `${random.between(1, 5000)}`,
+    random.pick(['true', 'false']),
+    `${random.pick(WORDS)}-${random.pick(WORDS)}`,
   ]);
   return textField(1, name) + textField(2, value);
 }
 
-function downwardVariable(name: string): Message {
+function encodeDownwardApiVariable(name: string): Message {
   const path =
     name === 'POD_NAMESPACE' ? 'metadata.namespace' : name === 'POD_NAME' ? 'metadata.name' : 'status.podIP';
   return textField(1, name) + textField(3, textField(1, textField(1, 'v1') + textField(2, path)));
@@ -140,15 +146,15 @@ function encodeVolume(name: string, source: Message): Message {
   return textField(1, name) + textField(2, source);
 }
 
-function encodeVolumeMount(name: string, at: string, readOnly: boolean): Message {
-  return textField(1, name) + varintField(2, readOnly ? 1 : 0) + textField(3, at) + textField(4, '');
+function encodeVolumeMount(name: string, mountPath: string, readOnly: boolean): Message {
+  return textField(1, name) + varintField(2, readOnly ? 1 : 0) + textField(3, mountPath) + textField(4, '');
 }
 
-function tokenMount(name: string): Message {
+function encodeTokenMount(name: string): Message {
   return encodeVolumeMount(name, '/var/run/secrets/kubernetes.io/serviceaccount', true);
 }
 
-function projectedToken(): Message {
+function encodeProjectedTokenSource(): Message {
   const sources = [
     textField(4, varintField(2, 3607) + textField(3, 'token')),
     textField(
@@ -168,12 +174,12 @@ function projectedToken(): Message {
 }
 
 function encodeHttpProbe(path: string, period: number): Message {
-  const get =
+  const httpGetAction =
     textField(1, path) +
     textField(2, varintField(1, 1) + varintField(2, 0) + textField(3, 'http')) +
     textField(4, 'HTTP');
   return (
-    textField(1, textField(2, get)) +
+    textField(1, textField(2, httpGetAction)) +
     varintField(2, 5) +
     varintField(3, 3) +
     varintField(4, period) +

@@ -1,19 +1,26 @@
 import { type KubeObject } from '../kube-object.ts';
-import { type ManagedFields, objectMeta, encodeTime } from '../metadata.ts';
+import { type ManagedFields, encodeObjectMeta, encodeTime } from '../metadata.ts';
 import { type Message, varintField, encodeStorageEnvelope, textField, repeatedField } from '../protobuf.ts';
 import { type Random, createRandom } from '../random.ts';
-import { appLabels, image, imageDigest, quantities, templateHash, uid } from './common.ts';
+import {
+  appLabels,
+  formatImageReference,
+  imageDigest,
+  encodeQuantityMap,
+  templateHash,
+  uidFromSeed,
+} from './common.ts';
 import { podSpec } from './pod-template.ts';
 
 /** core/v1 Pod. A status update changes only a few timestamps and counters. */
 export function podValue(pod: KubeObject, nodeName: string): Buffer {
-  const choose = createRandom(pod.seed);
+  const random = createRandom(pod.seed);
   const hash = templateHash(pod.app, pod.revision);
-  const meta = objectMeta({
+  const meta = encodeObjectMeta({
     name: pod.name,
     generateName: `${pod.app.name}-${hash}-`,
     namespace: pod.namespace,
-    uid: uid(pod.seed),
+    uid: uidFromSeed(pod.seed),
     created: pod.created,
     labels: { ...appLabels(pod.app), 'pod-template-hash': hash },
     annotations: {
@@ -26,44 +33,44 @@ export function podValue(pod: KubeObject, nodeName: string): Buffer {
       apiVersion: 'apps/v1',
       kind: 'ReplicaSet',
       name: `${pod.app.name}-${hash}`,
-      uid: uid(pod.app.seed ^ pod.revision),
+      uid: uidFromSeed(pod.app.seed ^ pod.revision),
     },
     managed: listFieldManagers(pod),
   });
-  const spec = podSpec(pod.app, pod.revision, nodeName, `kube-api-access-${choose.suffix(5)}`);
+  const spec = podSpec(pod.app, pod.revision, nodeName, `kube-api-access-${random.suffix(5)}`);
   return encodeStorageEnvelope(
     'v1',
     'Pod',
-    textField(1, meta) + textField(2, spec) + textField(3, encodePodStatus(pod, choose)),
+    textField(1, meta) + textField(2, spec) + textField(3, encodePodStatus(pod, random)),
   );
 }
 
-function encodePodStatus(pod: KubeObject, choose: Random): Message {
+function encodePodStatus(pod: KubeObject, random: Random): Message {
   const restarts = pod.changes >> 1;
   const ready = pod.changes % 2 === 0;
-  const podIp = `10.244.${choose.between(0, 255)}.${choose.between(2, 254)}`;
+  const podIp = `10.244.${random.between(0, 255)}.${random.between(2, 254)}`;
   const conditions = ['PodReadyToStartContainers', 'Initialized', 'Ready', 'ContainersReady', 'PodScheduled'];
   return [
     textField(1, 'Running'),
     repeatedField(
       2,
       conditions.map((type) => {
-        const changing = type === 'Ready' || type === 'ContainersReady';
-        const good = ready || !changing;
-        const since = changing ? pod.changedAt : pod.created;
-        const why = good ? '' : `containers with unready status: [${pod.app.name}]`;
+        const isReadinessCondition = type === 'Ready' || type === 'ContainersReady';
+        const isConditionTrue = ready || !isReadinessCondition;
+        const lastTransitionTime = isReadinessCondition ? pod.changedAt : pod.created;
+        const conditionMessage = isConditionTrue ? '' : `containers with unready status: [${pod.app.name}]`;
         return [
           textField(1, type) +
-            textField(2, good ? 'True' : 'False') +
+            textField(2, isConditionTrue ? 'True' : 'False') +
             textField(3, '') +
-            textField(4, encodeTime(since)),
-          textField(5, good ? '' : 'ContainersNotReady') + textField(6, why),
+            textField(4, encodeTime(lastTransitionTime)),
+          textField(5, isConditionTrue ? '' : 'ContainersNotReady') + textField(6, conditionMessage),
         ].join('');
       }),
     ),
     textField(3, '') +
       textField(4, '') +
-      textField(5, `10.0.${choose.between(0, 7)}.${choose.between(4, 250)}`),
+      textField(5, `10.0.${random.between(0, 7)}.${random.between(4, 250)}`),
     textField(6, podIp),
     textField(7, encodeTime(pod.created)),
     textField(8, containerStatus(pod, restarts, ready)),
@@ -73,10 +80,10 @@ function encodePodStatus(pod: KubeObject, choose: Random): Message {
 }
 
 function containerStatus(pod: KubeObject, restarts: number, ready: boolean): Message {
-  const started = restarts === 0 ? pod.created + 3 : pod.changedAt;
-  const running = textField(2, textField(1, encodeTime(started)));
-  const container = `containerd://${createRandom(pod.seed ^ (restarts * 31)).hex(64)}`;
-  const terminated = [
+  const startedAt = restarts === 0 ? pod.created + 3 : pod.changedAt;
+  const runningState = textField(2, textField(1, encodeTime(startedAt)));
+  const containerId = `containerd://${createRandom(pod.seed ^ (restarts * 31)).hex(64)}`;
+  const terminatedState = [
     varintField(1, 137) +
       varintField(2, 9) +
       textField(3, 'OOMKilled') +
@@ -85,27 +92,35 @@ function containerStatus(pod: KubeObject, restarts: number, ready: boolean): Mes
       textField(7, `containerd://${createRandom(pod.seed ^ (restarts * 37)).hex(64)}`),
   ].join('');
   return [
-    textField(1, pod.app.name) + textField(2, running),
-    textField(3, restarts === 0 ? '' : textField(3, terminated)),
+    textField(1, pod.app.name) + textField(2, runningState),
+    textField(3, restarts === 0 ? '' : textField(3, terminatedState)),
     varintField(4, ready ? 1 : 0) + varintField(5, restarts),
-    textField(6, image(pod.app, pod.revision)),
-    textField(7, `${image(pod.app, pod.revision).split(':')[0]!}@${imageDigest(pod.app, pod.revision)}`),
-    textField(8, container) + varintField(9, 1),
-    quantities(10, { cpu: '250m', memory: '256Mi' }),
+    textField(6, formatImageReference(pod.app, pod.revision)),
+    textField(
+      7,
+      `${formatImageReference(pod.app, pod.revision).split(':')[0]!}@${imageDigest(pod.app, pod.revision)}`,
+    ),
+    textField(8, containerId) + varintField(9, 1),
+    encodeQuantityMap(10, { cpu: '250m', memory: '256Mi' }),
   ].join('');
 }
 
 function listFieldManagers(pod: KubeObject): ManagedFields[] {
   const apiVersion = 'v1';
   return [
-    { manager: 'kube-controller-manager', apiVersion, time: pod.created, fields: controllerFields(pod) },
+    {
+      manager: 'kube-controller-manager',
+      apiVersion,
+      time: pod.created,
+      fields: buildControllerManagedFields(pod),
+    },
     { manager: 'kubelet', apiVersion, time: pod.changedAt, fields: KUBELET_FIELDS, subresource: 'status' },
   ];
 }
 
-function controllerFields(pod: KubeObject): string {
+function buildControllerManagedFields(pod: KubeObject): string {
   const labels = Object.keys(appLabels(pod.app)).map((label) => `"f:${label}":{}`);
-  const owner = `"k:{\\"uid\\":\\"${uid(pod.app.seed ^ pod.revision)}\\"}":{}`;
+  const owner = `"k:{\\"uid\\":\\"${uidFromSeed(pod.app.seed ^ pod.revision)}\\"}":{}`;
   const container = [
     '".":{},"f:args":{},"f:command":{},"f:env":{".":{}',
     ...['POD_NAME', 'POD_NAMESPACE', 'POD_IP'].map(

@@ -1,5 +1,5 @@
 import { type KubeObject } from '../kube-object.ts';
-import { isoTime, objectMeta, encodeTime } from '../metadata.ts';
+import { isoTime, encodeObjectMeta, encodeTime } from '../metadata.ts';
 import {
   mapField,
   type Message,
@@ -8,16 +8,16 @@ import {
   textField,
   repeatedField,
 } from '../protobuf.ts';
-import { appLabels, chartVersion, image, templateHash, uid } from './common.ts';
+import { appLabels, chartVersion, formatImageReference, templateHash, uidFromSeed } from './common.ts';
 import { podTemplate } from './pod-template.ts';
 
 /** apps/v1 Deployment. */
 export function deploymentValue(deployment: KubeObject): Buffer {
   const { app } = deployment;
-  const meta = objectMeta({
+  const meta = encodeObjectMeta({
     name: deployment.name,
     namespace: deployment.namespace,
-    uid: uid(deployment.seed),
+    uid: uidFromSeed(deployment.seed),
     generation: app.revision,
     created: deployment.created,
     labels: appLabels(app),
@@ -25,7 +25,7 @@ export function deploymentValue(deployment: KubeObject): Buffer {
       'deployment.kubernetes.io/revision': String(app.revision),
       'meta.helm.sh/release-name': app.name,
       'meta.helm.sh/release-namespace': app.namespace,
-      'kubectl.kubernetes.io/last-applied-configuration': lastApplied(deployment),
+      'kubectl.kubernetes.io/last-applied-configuration': buildLastAppliedConfiguration(deployment),
     },
     managed: [
       { manager: 'helm', apiVersion: 'apps/v1', time: deployment.created, fields: HELM_FIELDS },
@@ -44,7 +44,7 @@ export function deploymentValue(deployment: KubeObject): Buffer {
   const spec = [
     varintField(1, app.replicas),
     textField(2, mapField(1, { 'app.kubernetes.io/name': app.name })),
-    textField(3, podTemplate(app, app.revision, objectMeta({ ...EMPTY, labels: appLabels(app) }))),
+    textField(3, podTemplate(app, app.revision, encodeObjectMeta({ ...EMPTY, labels: appLabels(app) }))),
     textField(4, strategy) + varintField(5, 0) + varintField(6, 10) + varintField(9, 600),
   ].join('');
   const status = [
@@ -53,8 +53,13 @@ export function deploymentValue(deployment: KubeObject): Buffer {
       varintField(3, app.replicas) +
       varintField(4, app.replicas),
     repeatedField(6, [
-      condition('Available', 'MinimumReplicasAvailable', 'Deployment has minimum availability.', deployment),
-      condition(
+      encodeDeploymentCondition(
+        'Available',
+        'MinimumReplicasAvailable',
+        'Deployment has minimum availability.',
+        deployment,
+      ),
+      encodeDeploymentCondition(
         'Progressing',
         'NewReplicaSetAvailable',
         `ReplicaSet "${app.name}-${templateHash(app, app.revision)}" has successfully progressed.`,
@@ -76,10 +81,10 @@ export function replicaSetValue(set: KubeObject): Buffer {
   const hash = templateHash(app, revision);
   const replicas = revision === app.revision ? app.replicas : 0;
   const labels = { ...appLabels(app), 'pod-template-hash': hash };
-  const meta = objectMeta({
+  const meta = encodeObjectMeta({
     name: set.name,
     namespace: set.namespace,
-    uid: uid(app.seed ^ revision),
+    uid: uidFromSeed(app.seed ^ revision),
     generation: 1 + set.changes,
     created: set.created,
     labels,
@@ -88,7 +93,7 @@ export function replicaSetValue(set: KubeObject): Buffer {
       'deployment.kubernetes.io/max-replicas': String(app.replicas + 1),
       'deployment.kubernetes.io/revision': String(revision),
     },
-    owner: { apiVersion: 'apps/v1', kind: 'Deployment', name: app.name, uid: uid(app.seed) },
+    owner: { apiVersion: 'apps/v1', kind: 'Deployment', name: app.name, uid: uidFromSeed(app.seed) },
     managed: [
       {
         manager: 'kube-controller-manager',
@@ -101,7 +106,7 @@ export function replicaSetValue(set: KubeObject): Buffer {
   const spec = [
     varintField(1, replicas),
     textField(2, mapField(1, { 'app.kubernetes.io/name': app.name, 'pod-template-hash': hash })),
-    textField(3, podTemplate(app, revision, objectMeta({ ...EMPTY, labels }))),
+    textField(3, podTemplate(app, revision, encodeObjectMeta({ ...EMPTY, labels }))),
   ].join('');
   const status =
     varintField(1, replicas) +
@@ -120,13 +125,13 @@ export function jobValue(job: KubeObject): Buffer {
   const { app } = job;
   const labels = {
     ...appLabels(app),
-    'batch.kubernetes.io/controller-uid': uid(job.seed),
+    'batch.kubernetes.io/controller-uid': uidFromSeed(job.seed),
     'batch.kubernetes.io/job-name': job.name,
   };
-  const meta = objectMeta({
+  const meta = encodeObjectMeta({
     name: job.name,
     namespace: job.namespace,
-    uid: uid(job.seed),
+    uid: uidFromSeed(job.seed),
     generation: 1,
     created: job.created,
     labels,
@@ -134,7 +139,7 @@ export function jobValue(job: KubeObject): Buffer {
       apiVersion: 'batch/v1',
       kind: 'CronJob',
       name: `${app.name}-nightly`,
-      uid: uid(app.seed ^ 0xc0),
+      uid: uidFromSeed(app.seed ^ 0xc0),
     },
     managed: [
       {
@@ -148,13 +153,13 @@ export function jobValue(job: KubeObject): Buffer {
   });
   const spec = [
     varintField(1, 1) + varintField(2, 1) + varintField(7, 6),
-    textField(4, mapField(1, { 'batch.kubernetes.io/controller-uid': uid(job.seed) })),
-    textField(6, podTemplate(app, job.revision, objectMeta({ ...EMPTY, labels }))),
+    textField(4, mapField(1, { 'batch.kubernetes.io/controller-uid': uidFromSeed(job.seed) })),
+    textField(6, podTemplate(app, job.revision, encodeObjectMeta({ ...EMPTY, labels }))),
   ].join('');
   const status = [
     textField(
       1,
-      jobCondition('Complete', 'CompletionsReached', 'Reached expected number of succeeded pods', job),
+      encodeJobCondition('Complete', 'CompletionsReached', 'Reached expected number of succeeded pods', job),
     ),
     textField(2, encodeTime(job.created)) + textField(3, encodeTime(job.created + 95)) + varintField(5, 1),
   ].join('');
@@ -167,18 +172,23 @@ export function jobValue(job: KubeObject): Buffer {
 
 const EMPTY = { name: '', uid: '', created: 0 };
 
-function condition(type: string, reason: string, message: string, object: KubeObject): Message {
+function encodeDeploymentCondition(
+  type: string,
+  reason: string,
+  message: string,
+  object: KubeObject,
+): Message {
   const times = textField(6, encodeTime(object.changedAt)) + textField(7, encodeTime(object.created));
   return textField(1, type) + textField(2, 'True') + times + textField(4, reason) + textField(5, message);
 }
 
 /** A job condition uses different field numbers than a deployment condition. */
-function jobCondition(type: string, reason: string, message: string, object: KubeObject): Message {
+function encodeJobCondition(type: string, reason: string, message: string, object: KubeObject): Message {
   const times = textField(3, encodeTime(object.changedAt)) + textField(4, encodeTime(object.created));
   return textField(1, type) + textField(2, 'True') + times + textField(5, reason) + textField(6, message);
 }
 
-function lastApplied({ app, created }: KubeObject): string {
+function buildLastAppliedConfiguration({ app, created }: KubeObject): string {
   return JSON.stringify({
     apiVersion: 'apps/v1',
     kind: 'Deployment',
@@ -198,7 +208,13 @@ function lastApplied({ app, created }: KubeObject): string {
       template: {
         metadata: { labels: appLabels(app) },
         spec: {
-          containers: [{ image: image(app, app.revision), name: app.name, ports: [{ containerPort: 8080 }] }],
+          containers: [
+            {
+              image: formatImageReference(app, app.revision),
+              name: app.name,
+              ports: [{ containerPort: 8080 }],
+            },
+          ],
         },
       },
     },
