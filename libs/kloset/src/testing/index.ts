@@ -5,3 +5,4 @@ export { sampleSummary } from '../spec-support/sample-summary.ts';
 export { joinSegmentsNow } from './join-segments-now.ts';
 export { type CountingStorage, createCountingStorage } from './counting-storage.ts';
 export { forgeIndexes } from './forge-index.ts';
+export { putRecord } from '../spec-support/forged-objects.ts';

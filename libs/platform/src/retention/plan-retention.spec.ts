@@ -1,5 +1,12 @@
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { clusterByName, newTimestampedId } from '@etcd-kloset/kloset';
+import { newStore, putRecord, withTestClock } from '@etcd-kloset/kloset/testing';
+import { openStorage } from '@etcd-kloset/storage';
 import { buildConfigurationFromObject } from '../config/load-configuration.ts';
-import { selectRetentionRules } from './plan-retention.ts';
+import { type StorePool } from '../stores/store-pool.ts';
+import { planRetention, selectRetentionRules } from './plan-retention.ts';
 
 describe('the retention rules of a cluster', () => {
   const config = buildConfigurationFromObject({
@@ -43,5 +50,39 @@ describe('the retention rules of a cluster', () => {
 
   it('are those of the target in a replication target', () => {
     expect(selectRetentionRules(config, 'offsite', config.clusters['own'])).toBeUndefined();
+  });
+});
+
+describe('retention in a store with an empty replication target', () => {
+  let folder: string;
+  beforeEach(async () => {
+    folder = await mkdtemp(path.join(tmpdir(), 'kloset-retention-'));
+  });
+  afterEach(() => rm(folder, { recursive: true }));
+
+  it('keeps the daily snapshot from before a data loss, and not the empty one after it', async () => {
+    const main = { url: path.join(folder, 'main'), replicateTo: ['offsite'], retention: { keepLast: 1 } };
+    const offsite = { url: path.join(folder, 'offsite'), retention: { keepDaily: 7 } };
+    for (const { url } of [main, offsite]) await mkdir(url);
+    const clock = { now: new Date('2026-05-31T00:00:00Z') };
+    const { store, ring } = await newStore(withTestClock(await openStorage(main.url), clock));
+    const cluster = clusterByName(store, ring, 'prod');
+    const backUp = async (time: string, insteadOf?: string): Promise<string> => {
+      clock.now = new Date(time);
+      const id = newTimestampedId(clock.now);
+      await putRecord(cluster, { id, time, cluster: 'prod', proof: 'proven', insteadOf }, []);
+      return id;
+    };
+    const oldest = await backUp('2026-05-31T06:00:00.000Z');
+    const beforeLoss = await backUp('2026-06-01T06:00:00.000Z');
+    await backUp('2026-06-01T18:00:00.000Z', beforeLoss);
+    await backUp('2026-06-02T06:00:00.000Z');
+    const target = { storage: await openStorage(offsite.url) };
+    const stores = { openWithoutKey: () => Promise.resolve(target) } as unknown as StorePool;
+    const config = buildConfigurationFromObject({ stores: { main, offsite } });
+
+    const { plan } = (await planRetention({ config, stores }, 'main', cluster, undefined))!;
+    const awaitingReplication = plan.decisions.filter(({ reasons }) => reasons.includes('not-copied'));
+    expect(awaitingReplication.map(({ snapshot }) => snapshot.id)).toEqual([oldest, beforeLoss]);
   });
 });

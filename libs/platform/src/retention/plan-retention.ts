@@ -6,6 +6,7 @@ import {
   type ForgetPlan,
   parseObjectName,
   planForget,
+  rankCompleteSnapshot,
   type RetentionRules,
   type SnapshotSummary,
   parseIdTime,
@@ -110,9 +111,9 @@ async function findSnapshotsAwaitingReplication(
 }
 
 /** Treats the snapshot as if it had arrived in the target on time. */
-function toRetentionCandidate({ id, time, proof }: SnapshotSummary): Candidate {
+function toRetentionCandidate({ id, time, proof, insteadOf }: SnapshotSummary): Candidate {
   const takenAt = new Date(time);
-  return { id, time: takenAt, arrived: takenAt, retentionRank: proof === 'proven' ? 2 : 1 };
+  return { id, time: takenAt, arrived: takenAt, retentionRank: rankCompleteSnapshot({ proof, insteadOf }) };
 }
 
 /**
