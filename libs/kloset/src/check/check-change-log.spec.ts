@@ -163,6 +163,24 @@ describe('a check of the change log', () => {
     expect((await planRepair(test.store, test.ring)).steps).toEqual([]);
   });
 
+  it('plans no loss for two holes that one merged object of another store fills', async () => {
+    const ids: string[] = [];
+    for (let revision = 10; revision < 15; revision++) ids.push(await follow(revision, revision + 1));
+    const replica = await makeTestStore();
+    try {
+      const from = { ...test.store, storage: replica.storage };
+      const objects = ids.map((id) => changeLogObjectName(cluster.id, id));
+      for (const object of objects) await replica.storage.put(object, await test.storage.get(object));
+      await joinSegmentsNow({ ...cluster, store: from });
+      for (const index of [1, 3]) await test.storage.delete(objects[index]!);
+      expect((await planRepair(test.store, test.ring, { from })).steps.map((step) => step.do)).toEqual([
+        'put back',
+      ]);
+    } finally {
+      await replica.remove();
+    }
+  });
+
   it('finds a missing segment although it reads only a share of the objects', async () => {
     const ids: string[] = [];
     for (let revision = 10; revision < 30; revision++) ids.push(await follow(revision, revision + 1));

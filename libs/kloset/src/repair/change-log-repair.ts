@@ -57,16 +57,17 @@ export async function planHoleRepairs(
         each.after < to &&
         each.to > Math.max(after, each.after),
     );
-    const previousStepCount = steps.size;
+    let hasCopy = false;
     for (const id of new Set(segmentsInGap.map(({ rows }) => rows.object))) {
       const object = changeLogObjectName(cluster.id, id);
       if ((await cluster.store.storage.stat(object, { signal })) !== undefined) continue;
       const copy = await findIntactCopy(cluster, object, SEGMENT_BYTES.most, true, otherStore, signal);
-      if (typeof copy === 'object')
-        steps.set(object, { cluster, object, do: 'put back', from: copy.place, size: SEGMENT_BYTES.most });
+      if (typeof copy !== 'object') continue;
+      hasCopy = true;
+      steps.set(object, { cluster, object, do: 'put back', from: copy.place, size: SEGMENT_BYTES.most });
     }
     const object = changeLogObjectName(cluster.id, segmentAfterHole.previous ?? segmentAfterHole.id);
-    if (steps.size === previousStepCount && !isAcknowledged)
+    if (!hasCopy && !isAcknowledged)
       steps.set(object, {
         cluster,
         object,
