@@ -84,25 +84,25 @@ await describeWith(requireEtcd('3.5'), 'a tenant of 100,000 keys', () => {
     await spoil();
     const expected = await keysAt(revision);
     ({ snapshot: source } = await runJson<{ snapshot: string }>(['backup'], env));
-    let goOn: string[] = [];
+    let resumeOption: string[] = [];
     const revisionNow = async (): Promise<bigint> =>
       (await client.range(TENANT, { countOnly: true })).revision;
     for (let round = 0; round < ROUNDS; round++) {
       const before = await revisionNow();
-      const running = startCommand([...words(), ...goOn], env);
+      const running = startCommand([...words(), ...resumeOption], env);
       while ((await revisionNow()) === before) await sleep(5);
       await sleep(Math.random() * 500);
       running.process.kill('SIGKILL');
       expect((await running.result).code).toBe(undefined);
-      if (goOn.length === 0) {
+      if (resumeOption.length === 0) {
         const { stderr } = await runCommand([...words(), '--dry-run'], env);
-        goOn = /--resume \S+(?=:)/.exec(stderr)![0].split(' ');
+        resumeOption = /--resume \S+/.exec(stderr)![0].split(' ');
       }
       const key = keyFor(Math.floor(Math.random() * KEYS));
       await client.put(key, 'theirs');
       expected.set(key, 'theirs');
     }
-    const { code, stdout } = await runCommand([...words(), ...goOn], env);
+    const { code, stdout } = await runCommand([...words(), ...resumeOption], env);
     expect([code, stdout]).toEqual([5, expect.stringContaining('changed by another client') as string]);
     expect(await keysAt()).toEqual(expected);
   }, 600_000);

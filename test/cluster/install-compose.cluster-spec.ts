@@ -116,7 +116,12 @@ describe('the commands of the Compose installation page', () => {
     await sh("sed -i 's/name: slack/name: renamed/' ~/etcd-kloset/etcd-kloset.yaml");
     const result = await waitFor('the reload', () => callApi('webhooks/renamed/test', '-X POST'));
     expect(JSON.parse(result)).toMatchObject({ delivered: true });
-    expect(await cluster().desk.sh('grep -c blocks slack.jsonl')).toBe('2');
+    // The channel may also get a warning, because Compose backs up this kubeadm cluster without its host files.
+    const messages = await cluster().desk.sh("grep -v 'Host files are not backed up' slack.jsonl");
+    expect(messages.split('\n')).toEqual([
+      expect.stringMatching(/"blocks".*This is a test of webhook slack,/),
+      expect.stringMatching(/"blocks".*This is a test of webhook renamed,/),
+    ]);
   });
 
   it('continue with the store after all volumes are lost, and enable drills and downloads', async () => {

@@ -55,11 +55,11 @@ describe('the commands of the Kubernetes installation page', () => {
     await sh(breakBackup);
     const message = await waitFor(
       'the failure in Slack',
-      () => sh("grep -m1 'broken.*etcd.unreachable' ~/slack.jsonl"),
+      () => sh("grep -m1 'broken.*127.0.0.1:1 refuses connections' ~/slack.jsonl"),
       5000,
     );
     expect(JSON.parse(message)).toMatchObject({
-      text: expect.stringContaining('failed') as string,
+      text: expect.stringContaining('Backup failed (cluster "broken")') as string,
       blocks: expect.any(Array) as unknown[],
     });
   });

@@ -18,6 +18,14 @@ interface State {
   readonly previous: State | undefined;
 }
 
+/** The period from a rollback until the end of the next backup. */
+interface Rollback {
+  readonly fromMs: number;
+  readonly untilMs: number;
+  /** The values of the history that the rollback ended. */
+  readonly earlierValues: readonly string[];
+}
+
 interface Range {
   readonly from: number;
   readonly to: number;
@@ -35,6 +43,7 @@ export class RandomHistory {
   readonly #random: Random;
   readonly #states: State[] = [];
   readonly #saved: { readonly file: string; readonly state: State }[] = [];
+  readonly #rollbacks: Rollback[] = [];
   #token: string | undefined;
 
   constructor(cluster: BackedUpCluster, random: Random) {
@@ -78,7 +87,7 @@ export class RandomHistory {
 
   /**
    * Queries random times and returns how many gave exactly the model's state. Every other answer must be a
-   * refusal, or a revision range that contains that state.
+   * refusal, or an earlier state with a warning.
    */
   async checkTimes(count: number): Promise<number> {
     let exact = 0;
@@ -92,13 +101,17 @@ export class RandomHistory {
           throw new Error(`A refusal without a reason ${context}`);
         continue;
       }
+      // The store cannot show when a rollback happened between the last stored write and the next backup.
+      const warnsOfRollback = /had another history by|or already on timeline/.test(stderr);
+      const rollback = this.#rollbacks.find(({ fromMs, untilMs }) => fromMs <= timeMs && timeMs <= untilMs);
+      if (warnsOfRollback && rollback?.earlierValues.includes(stdout) === true) continue;
       const ancestors = lineage(state);
       const found = ancestors.findIndex(({ value }) => value === stdout);
       const rangeEnd = Number(/between revisions \d+ and (\d+)/.exec(stderr)?.[1] ?? 0);
       const isExplained =
         found === 0 ||
         rangeEnd >= state.revision ||
-        stderr.includes('or a later one then') ||
+        /or a later one then|Writes in between are not stored/.test(stderr) ||
         (found > 0 && timeMs - ancestors[found - 1]!.fromMs < UNNOTICED_DELAY_MS);
       if (found === -1 || !isExplained) throw new Error(`The wrong state ${context}`);
       if (found === 0) exact++;
@@ -180,13 +193,16 @@ export class RandomHistory {
   async #rollBack(token: string | undefined): Promise<void> {
     const { file, state } = this.#random.pick(this.#saved);
     await this.#cluster.stopFollower(this.#random.pick(['SIGTERM', 'SIGKILL'] as const));
-    this.#current.untilMs = Date.now();
+    const fromMs = Date.now();
+    this.#current.untilMs = fromMs;
+    const earlierValues = lineage(this.#current).map(({ value }) => value);
     await this.#cluster.rollBack(file, token);
     this.#token = token;
     this.#states.push({ ...state, fromMs: Date.now(), untilMs: Infinity });
     await sleep(60);
     if (this.#random.chance(0.7)) await this.#write();
     await this.#cluster.backUp();
+    this.#rollbacks.push({ fromMs, untilMs: Date.now(), earlierValues });
     await this.#cluster.startFollower();
   }
 }
