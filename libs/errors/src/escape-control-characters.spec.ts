@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { escapeForTerminal } from './escape-control-characters.ts';
 
-describe('printable', () => {
+describe('escapeForTerminal', () => {
   it('escapes characters that would move the cursor or change colours', () => {
     expect(escapeForTerminal('a\u001b[31mb\r\u202ec')).toBe('a\\u001b[31mb\\u000d\\u202ec');
     expect(escapeForTerminal('two\nlines, Zürich ✓')).toBe('two\nlines, Zürich ✓');

@@ -3,7 +3,12 @@
  * to retrieve the chunks.
  */
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { listSnapshotChunks, isThawComplete, planThaw, type ThawPlan } from '@etcd-kloset/restore';
+import {
+  listSnapshotChunks,
+  staysReadableDuringRestore,
+  planThaw,
+  type ThawPlan,
+} from '@etcd-kloset/restore';
 
 export interface ColdStorageVerdict {
   /** Chunks must be retrieved first, which can take hours. */
@@ -17,7 +22,7 @@ export interface ColdStorageVerdict {
  */
 export function assessColdStorage(plan: ThawPlan): ColdStorageVerdict {
   const isBlocked = plan.frozen.objects + plan.thawing.objects > 0;
-  if (isBlocked || isThawComplete(plan)) return { isBlocked, warnings: [] };
+  if (isBlocked || staysReadableDuringRestore(plan)) return { isBlocked, warnings: [] };
   const expiry = plan.thawed.until?.toISOString() ?? 'an unknown time';
   return { isBlocked, warnings: [`the retrieved copies expire soon, the first at ${expiry}`] };
 }

@@ -140,7 +140,7 @@ export {
   listSnapshotChunks,
   listChunksToRead,
   type ColdChunk,
-  isThawComplete,
+  staysReadableDuringRestore,
   mergePlans,
   planThaw,
   type ThawPlan,

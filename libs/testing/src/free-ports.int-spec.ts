@@ -21,7 +21,7 @@ describe('free ports', () => {
 
   it('are not handed to another process, even while they are unused', async () => {
     const ours = await reserveFreePorts(100);
-    const script = `const { freePorts } = await import(process.argv[1]); console.log(JSON.stringify(await freePorts(500)))`;
+    const script = `const { reserveFreePorts } = await import(process.argv[1]); console.log(JSON.stringify(await reserveFreePorts(500)))`;
     const { stdout } = await promisify(execFile)(process.execPath, [
       '--input-type=module',
       '-e',

@@ -18,11 +18,11 @@ const OWNER = `
   const [watched, forgotten, dismissed] = pids.map(Number);
   const reaper = startReaper(folder);
   const other = startReaper(done);
-  reaper.watch(watched);
-  reaper.watch(forgotten);
-  other.watch(dismissed);
-  reaper.forget(forgotten);
-  other.dismiss();
+  reaper.killOnExit(watched);
+  reaper.killOnExit(forgotten);
+  other.killOnExit(dismissed);
+  reaper.unregisterProcess(forgotten);
+  other.cancelCleanup();
   setInterval(() => undefined, 1000);
   console.log('ready');
 `;

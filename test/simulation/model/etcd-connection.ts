@@ -27,7 +27,11 @@ export async function connectEtcd({ signal }: EtcdConnection): Promise<EtcdClien
   };
   const call = (_target: unknown, method: { path: string }, request: Request = {}) =>
     connection.send(() => connection.answer(method, request));
-  const session = { call, callAny: call, withToken: (_endpoint: unknown, work: () => unknown) => work() };
+  const session = {
+    call,
+    callAnyEndpoint: call,
+    runWithAuthRetry: (_endpoint: unknown, work: () => unknown) => work(),
+  };
   const directory = {
     findEndpoint: () => Promise.resolve(endpoint),
     closeIfIdle: () => undefined,

@@ -47,7 +47,7 @@ export class BackupsService {
     const request = ['backup', cluster.name, labels, ...(newCluster === true ? ['new cluster'] : [])];
     return this.redisMonitor.runIfAvailable(() =>
       this.idempotency.runOnce(caller, idempotencyKey, request, async () => {
-        if (newCluster === true) await this.#confirmNewCluster(cluster);
+        if (newCluster === true) await this.#confirmRebuiltCluster(cluster);
         return requestBackup(this.redis, this.queues, caller, cluster, { trigger: 'api', labels });
       }),
     );
@@ -100,7 +100,7 @@ export class BackupsService {
    * Confirms that the name now refers to a different etcd cluster. The confirmation is written to the store, because
    * workers do not trust job data in Redis. @throws StorageError
    */
-  async #confirmNewCluster({ name, store }: RegisteredCluster): Promise<void> {
+  async #confirmRebuiltCluster({ name, store }: RegisteredCluster): Promise<void> {
     const openedStore = await this.boot.stores.open(store, 'backup');
     await this.storeIndex.scanCluster(store, name);
     const { newest: newestSnapshot } = findNewestClusterSnapshots(this.storeIndex.get(store), name);

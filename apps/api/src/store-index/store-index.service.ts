@@ -285,14 +285,14 @@ export class StoreIndexService {
 
   async #refreshOlderSnapshotSummaries(name: string, signal: AbortSignal): Promise<StoreContents> {
     const openedStore = await this.#boot.stores.open(name, 'read');
-    const olderSummaries = await summarizeOlderSnapshots(
+    const olderSnapshotStats = await summarizeOlderSnapshots(
       openedStore,
       this.#boot.redis,
       this.#states.get(name)!.contents,
       signal,
     );
     return this.#update(name, {
-      contents: withOlderSnapshots(this.#states.get(name)!.contents, olderSummaries),
+      contents: withOlderSnapshots(this.#states.get(name)!.contents, olderSnapshotStats),
     }).contents;
   }
 }

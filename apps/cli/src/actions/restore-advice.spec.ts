@@ -91,7 +91,7 @@ describe('buildOtherMemberCommands', () => {
   });
 });
 
-describe('nextSteps', () => {
+describe('listNextStepsForDataDir', () => {
   it('mentions the other members, alarms and the Kubernetes API servers where they apply', () => {
     const steps = listNextStepsForDataDir(snapshot(5), plan, [{ memberId: 'a', alarm: 'NOSPACE' }]).join(
       '\n',

@@ -4,7 +4,7 @@
  * Starting at a command's `load`, it follows the references between top-level declarations in `apps/cli/src` and `libs/recover/src`, and takes the
  * type of each of these:
  * - the first argument of `report.answer` and `report.done`. A comment `// --json: TEXT` above the statement says when it applies.
- * - the `document` option of `report.list`.
+ * - the `document` option of `report.printList`.
  * - the fields that callers add to a shared output: the `document` of a `ThawRequest`, and the third argument of `confirmPlan`.
  * - the return type of a function tagged `@json PATH`, for output that is streamed as text.
  */

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { decodeText } from '@etcd-kloset/errors';
 import {
   estimateThaw,
-  isThawComplete,
+  staysReadableDuringRestore,
   getDefaultPriceList,
   parsePriceList,
   type PriceList,
@@ -64,7 +64,7 @@ export async function thawIfNeeded(
   const days = options.thawDays ?? DEFAULT_DAYS;
   const buildPlanResult = (plan: ThawPlan, extraFields: Partial<PlannedThaw> = {}): PlannedThaw => ({
     plan,
-    ready: isThawComplete(plan),
+    ready: staysReadableDuringRestore(plan),
     estimates: THAW_TIERS.map((tier) => estimateThaw(plan, { tier, days }, prices)),
     requestedRetrieval: undefined,
     nextCommand: undefined,
@@ -83,12 +83,14 @@ export async function thawIfNeeded(
     printResult(
       buildPlanResult(
         initialPlan,
-        isThawComplete(initialPlan) ? {} : { nextCommand: buildRerunCommand(invocation, initialPlan) },
+        staysReadableDuringRestore(initialPlan)
+          ? {}
+          : { nextCommand: buildRerunCommand(invocation, initialPlan) },
       ),
     );
     return 0;
   }
-  if (isThawComplete(initialPlan)) return undefined;
+  if (staysReadableDuringRestore(initialPlan)) return undefined;
   if (options.thaw === undefined) {
     const { isBlocked, warnings } = assessColdStorage(initialPlan);
     if (!isBlocked) {
@@ -109,7 +111,7 @@ export async function thawIfNeeded(
     );
   }
   const updatedPlan = await request.planRetrieval();
-  if (isThawComplete(updatedPlan)) return undefined;
+  if (staysReadableDuringRestore(updatedPlan)) return undefined;
   if (options.thawWait !== true) {
     printResult(
       buildPlanResult(updatedPlan, {

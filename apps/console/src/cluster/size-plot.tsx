@@ -29,7 +29,9 @@ export function SizePlot({ entries }: SizePlotProps) {
     snapshots,
     sizes,
     added: addedBytesSeries,
-    ...plotProps
+    times,
+    links,
+    failureTimesMs,
   } = useMemo(() => toSeries(entries, since), [entries, since]);
   const [firstSnapshot, lastSnapshot] = [snapshots[0], snapshots.at(-1)];
   const growthBytes =
@@ -53,13 +55,17 @@ export function SizePlot({ entries }: SizePlotProps) {
       ) : (
         <div className="halves">
           <Plot
-            {...plotProps}
+            times={times}
+            links={links}
+            failureTimesMs={failureTimesMs}
             title="Database size"
             summary={`${formatBytes(lastSnapshot.bytes.stream)} (${growthBytes < 0 ? '−' : '+'}${formatBytes(Math.abs(growthBytes))})`}
             values={sizes}
           />
           <Plot
-            {...plotProps}
+            times={times}
+            links={links}
+            failureTimesMs={failureTimesMs}
             title="Added to the store"
             summary={`${formatBytes(addedBytesSeries.reduce((sum, each) => sum + each, 0))} in total`}
             values={addedBytesSeries}
@@ -82,7 +88,7 @@ function toSeries(entries: readonly HistoryEntry[], since: number) {
     sizes: snapshots.map(({ bytes }) => bytes.stream),
     added: snapshots.map(({ bytes }) => bytes.added),
     links: snapshots.map((snapshot) => buildSnapshotPath(snapshot)),
-    failures: entriesInPeriod
+    failureTimesMs: entriesInPeriod
       .filter(({ snapshot, tone }) => snapshot === undefined && tone === 'error')
       .map(({ time }) => Date.parse(time))
       .filter((time) => time >= startMs),

@@ -74,7 +74,7 @@ export class TreePacker {
   }
 
   /**
-   * Records the key of a row for which `add` returned true. The parent branch needs it later, so the caller
+   * Records the key of a row for which `placeRow` returned true. The parent branch needs it later, so the caller
    * must pass a copy.
    */
   setFirstKeyOfLeaf(key: Uint8Array): void {

@@ -18,7 +18,7 @@ const FAILURE_BUDGET_MS = 2_000;
  * Finds the members behind a TCP load balancer by opening new connections to its address. A connection stays with the
  * member that it first reached, so one connection is kept for each member. The caller closes them.
  *
- * @param options.first the member that the existing connection leads to
+ * @param options.firstMemberId the member that the existing connection leads to
  * @param options.memberCount the search ends when it has found this many members, including `firstMemberId`
  * @returns the new connections by member id
  */

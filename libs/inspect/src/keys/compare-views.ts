@@ -100,7 +100,7 @@ class EntryCursor {
     this.#blocks = view.entries(range)[Symbol.asyncIterator]();
   }
 
-  /** Undefined when the current block is exhausted; call `next` then. */
+  /** Undefined when the current block is exhausted; call `loadCurrentEntry` then. */
   get current(): KeyEntry | undefined {
     return this.#block[this.#at];
   }

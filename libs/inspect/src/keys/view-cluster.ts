@@ -218,7 +218,7 @@ class LiveEntry implements KeyVersion {
   readonly isDeleted = false;
   /** etcd does not report the size in keys-only responses. */
   readonly valueSize = NaN;
-  /** Two entries are adjacent if they have the same `listing` and consecutive `place` numbers. */
+  /** Two entries are adjacent if they have the same `listing` and consecutive `positionInListing` numbers. */
   readonly listing: Listing;
   readonly positionInListing: number;
 

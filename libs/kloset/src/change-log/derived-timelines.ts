@@ -136,7 +136,7 @@ function groupConsecutiveSegments(segments: readonly SegmentOutline[]): Run[] {
 
 /**
  * Adds a run of consecutive segments to the current timeline. If the run may belong to a later snapshot, such as the first
- * one after a rollback, it goes to `history.waiting` instead.
+ * one after a rollback, it goes to `history.runsAwaitingSnapshot` instead.
  */
 async function assignSegmentRunToTimeline(
   segmentRun: Run,

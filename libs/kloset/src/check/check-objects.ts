@@ -24,7 +24,7 @@ const TABLES_FROZEN =
  * @param onIntact called in order for each intact object that was read. An error that it throws becomes a
  * finding for the object
  * @param order sorts the digests, if the read order matters
- * @param shouldRead default: `check.isDue`
+ * @param shouldRead default: `check.shouldReadObject`
  */
 export async function checkChunkOrTableDigests(
   check: ClusterCheck,

@@ -65,7 +65,7 @@ function corruptError(name: string, reason: string): KlosetStoreError {
  * state bytes and would have to guess the other 128 bits. Two rows collide by chance with probability 2^-128.
  * Searching for a collision needs the id key and 2^64 attempts.
  *
- * @param idKey `KeyRing.idKey(cluster, epoch)`, 32 bytes
+ * @param idKey `KeyRing.rowHashKey(cluster, epoch)`, 32 bytes
  * @returns a function that is not reentrant, because it reuses one buffer
  */
 export function createRowHasher(idKey: Uint8Array): HashRowInto {

@@ -16,14 +16,14 @@ const DER_PUBLIC = Buffer.from('302a300506032b6570032100', 'hex');
  * can also forge one. Ed25519 is not post-quantum, which is acceptable here: a signature protects no secret,
  * and a future forgery would need write access to the store at that time.
  *
- * @param signingKey a 32-byte private key, usually `KeyRing.keeperKey(context.epoch)`
+ * @param signingKey a 32-byte private key, usually `KeyRing.maintenancePrivateKey(context.epoch)`
  */
 export function signInContext(signingKey: Uint8Array, context: ObjectContext, body: Uint8Array): Uint8Array {
   return sign(null, buildSignedBytes(context, body), importPrivateKey(signingKey));
 }
 
 /**
- * @param publicKey a 32-byte public key, usually `KeyRing.keeperPublicKey(context.epoch)`
+ * @param publicKey a 32-byte public key, usually `KeyRing.maintenancePublicKey(context.epoch)`
  * @throws `seal.not-the-keeper` if the signature is not valid for this key, context and body
  */
 export function verifySignature(

@@ -112,7 +112,7 @@ export interface ClusterRegistryOptions {
   /** Preferably a connection whose commands fail within seconds while Redis is unavailable. */
   readonly redis: Pick<RedisHandle, 'client' | 'prefix'>;
   readonly stores: StorePool;
-  /** By default, a definition needs only the MAC of a store key. */
+  /** The keys that sign and verify cluster definitions. Without them, a MAC made with a store key is enough. */
   readonly definitionKeys?: DefinitionKeys;
   /** See `definitions.credentialsKeyFile`. */
   readonly credentialsKeyFile?: string | undefined;

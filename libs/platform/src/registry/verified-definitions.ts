@@ -122,7 +122,7 @@ export class OpenedDefinitions {
     return 'kind' in result ? undefined : result;
   }
 
-  /** Like `open`, but skips verification if the store key is unavailable. Use it only for display. */
+  /** Like `verifyAndParse`, but skips verification if the store key is unavailable. Use it only for display. */
   async parseForDisplay(entry: RegistryEntry): Promise<RegisteredCluster | undefined> {
     try {
       return await this.verifyAndParse(entry);

@@ -70,7 +70,7 @@ function createLocalOperations({ options, report, ask, signal, waitNotices }: Se
   });
   return new Proxy(operations, {
     get: (_, name: keyof HostOperations) => (argument: never) =>
-      // Start the operation only after `waitFor` has registered it, because it may immediately report what it is waiting for.
+      // Start the operation only after `trackHostWork` has registered it, because it may immediately report what it is waiting for.
       waitNotices.trackHostWork<unknown>(
         THIS_HOST,
         Promise.resolve().then<unknown>(() => operations[name](argument)),

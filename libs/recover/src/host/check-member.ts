@@ -182,7 +182,7 @@ function notServingError(message: string): RecoverError {
  * Connects to this host's member. Returns the error if the member refuses the connection or does not answer within the retry
  * timeout.
  *
- * @param options.others whether the client may also connect to the other members
+ * @param options.mayUseOtherMembers whether the client may also connect to the other members
  */
 export async function connectToMemberOrReturnError(
   { files, report, signal }: HostContext,

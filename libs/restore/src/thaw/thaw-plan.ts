@@ -262,7 +262,7 @@ export function countChunksAndBytes(chunks: Iterable<{ readonly size: number }>)
 const RESTORE_MS = 6 * 3_600_000;
 
 /** Whether all chunks are readable now and will stay readable for the duration of a restore. */
-export function isThawComplete(plan: ThawPlan, now = new Date()): boolean {
+export function staysReadableDuringRestore(plan: ThawPlan, now = new Date()): boolean {
   return plan.cold.every((chunk) => chunk.state === 'thawed' && staysThawedThroughRestore(chunk, now, 0));
 }
 

@@ -16,7 +16,7 @@ import {
   getDefaultPriceList,
   parsePriceList,
 } from './estimate.ts';
-import { listChunksToRead, isThawComplete, planThaw, type ThawPlan } from './thaw-plan.ts';
+import { listChunksToRead, staysReadableDuringRestore, planThaw, type ThawPlan } from './thaw-plan.ts';
 import { requestThawForPlan, waitUntilThawed } from './thaw.ts';
 
 const HOUR = 3_600_000;
@@ -63,7 +63,7 @@ describe('retrieval from cold storage', () => {
       absent: [],
     });
     expect(counting.counts).toMatchObject({ list: 1, stat: 4, get: 0, thaw: 0 });
-    expect(isThawComplete(found)).toBe(false);
+    expect(staysReadableDuringRestore(found)).toBe(false);
   });
 
   it('makes no request on a storage without cold classes', async () => {
@@ -74,7 +74,7 @@ describe('retrieval from cold storage', () => {
       new Map(sizes),
     );
     expect(found).toMatchObject({ hot: { objects: 5, bytes: 510 }, cold: [] });
-    expect(isThawComplete(found)).toBe(true);
+    expect(staysReadableDuringRestore(found)).toBe(true);
     expect(Object.values(counting.counts).every((count) => count === 0)).toBe(true);
   });
 
@@ -251,7 +251,7 @@ describe('retrieval from cold storage', () => {
     expect(reported[0]).toBe(0);
     expect(reported.at(-1)).toBe(4);
     expect(cold.asked.map(({ name }) => name).slice(4)).toEqual([names[4], names[2]]);
-    expect(isThawComplete(await plan())).toBe(true);
+    expect(staysReadableDuringRestore(await plan())).toBe(true);
   });
 
   it('keeps waiting while the server is unavailable, and fails on a permanent error', async () => {
@@ -270,7 +270,7 @@ describe('retrieval from cold storage', () => {
     });
     const quick = { firstPauseMs: 1, longestPauseMs: 2 };
     await waitUntilThawed(failing('storage.unreachable', 9), found, WISH, quick);
-    expect(isThawComplete(await plan())).toBe(true);
+    expect(staysReadableDuringRestore(await plan())).toBe(true);
     looks = 0;
     await expect(waitUntilThawed(failing('storage.denied', 1), found, WISH, quick)).rejects.toMatchObject({
       code: 'storage.denied',

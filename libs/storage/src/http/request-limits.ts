@@ -40,7 +40,7 @@ export const LIMITS: HttpLimits = {
  * Runs one request within the concurrency limit and timeout.
  *
  * @param operation the operation, worded to follow "could not"
- * @param bytes the size of the request body; received bytes extend the timeout through `allow`
+ * @param bytes the size of the request body; received bytes extend the timeout through `extendForBytes`
  * @throws StorageError, or the signal's reason
  */
 export type Request = <T>(

@@ -48,12 +48,12 @@ export function formatCredentialsFile({ accessKeyId, secretAccessKey }: S3Creden
 /** @returns undefined if the default profile has no access key, for example because it runs a `credential_process` */
 export function parseCredentialsFile(text: string): S3Credentials | undefined {
   const section = text.split(/^\s*(?=\[)/m).find((each) => each.startsWith('[default]')) ?? '';
-  const readSetting = (name: string): string | undefined =>
+  const readDefaultProfileValue = (name: string): string | undefined =>
     new RegExp(`^[ \\t]*${name}[ \\t]*=[ \\t]*(\\S+)`, 'm').exec(section)?.[1];
-  const accessKeyId = readSetting('aws_access_key_id');
-  const secretAccessKey = readSetting('aws_secret_access_key');
+  const accessKeyId = readDefaultProfileValue('aws_access_key_id');
+  const secretAccessKey = readDefaultProfileValue('aws_secret_access_key');
   if (accessKeyId === undefined || secretAccessKey === undefined) return undefined;
-  const sessionToken = readSetting('aws_session_token');
+  const sessionToken = readDefaultProfileValue('aws_session_token');
   return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) };
 }
 

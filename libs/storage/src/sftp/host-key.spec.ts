@@ -19,7 +19,7 @@ function hashed(name: string): string {
   return `|1|${salt.toString('base64')}|${digest}`;
 }
 
-describe('knownKeys', () => {
+describe('findKnownHostKeys', () => {
   it('finds a host among several names, patterns and comments, whatever the case of its letters', () => {
     const text = [
       '# known hosts',

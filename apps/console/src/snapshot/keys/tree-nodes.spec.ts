@@ -21,11 +21,13 @@ describe('buildTreeNodes', () => {
         value: '/registry/pods/',
         label: '/registry/pods/',
         hasChildren: true,
-        nodeProps: { share: 1 },
-        children: [{ value: '/registry/pods/a\u202eb', label: 'a\\u{202e}b', nodeProps: { is: 'key' } }],
+        nodeProps: { relativeSize: 1 },
+        children: [
+          { value: '/registry/pods/a\u202eb', label: 'a\\u{202e}b', nodeProps: { lineKind: 'key' } },
+        ],
       },
-      { value: `\0${btoa('\xff')}`, label: '\\xff', nodeProps: { share: 0.25 } },
-      { label: 'Show more', nodeProps: { is: 'more', key: { text: '' } } },
+      { value: `\0${btoa('\xff')}`, label: '\\xff', nodeProps: { relativeSize: 0.25 } },
+      { label: 'Show more', nodeProps: { lineKind: 'more', key: { text: '' } } },
     ]);
   });
 });
