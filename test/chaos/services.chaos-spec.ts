@@ -1,5 +1,4 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describeWith, requireEtcd, RestoredEtcd } from '@etcd-kloset/testing';
@@ -180,7 +179,8 @@ await describeWith(requireEtcd('3.5'), 'services that are killed, paused and dis
   }
 
   function keepLogs(): void {
-    const folder = path.join(tmpdir(), `etcd-kloset-chaos-${SEED}`);
+    // The runner deletes the temporary folder when it exits.
+    const folder = path.resolve(import.meta.dirname, `../../tmp/chaos-${SEED}`);
     mkdirSync(folder, { recursive: true });
     for (const { name, log } of system.services) writeFileSync(path.join(folder, `${name}.log`), log);
     say(`the logs are in ${folder}`);

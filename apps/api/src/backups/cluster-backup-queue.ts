@@ -90,7 +90,8 @@ export class ClusterBackupQueue {
     const [firstJob, ...laterJobs] = await this.#listUnfinishedUpTo(lastBackupId);
     if (firstJob !== undefined) return scheduleFirstQueuedBackup(firstJob, laterJobs.length > 0);
     const lastJob = await jobWithState(this.#queue, lastBackupId);
-    if (lastJob !== undefined && isFinished(lastJob.state))
+    // The job is added before the claim, so a claim without a job means that Redis has lost the job.
+    if (lastJob === undefined || isFinished(lastJob.state))
       await releaseRunning(this.#redis, { ...this.#place, backup: lastBackupId });
   }
 

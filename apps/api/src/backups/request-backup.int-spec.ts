@@ -32,6 +32,7 @@ await describeWith(requireRedis(), 'a backup request', (program) => {
           : (Reflect.get(target, name, target) as unknown),
     });
     await expect(ask(forgetful)).rejects.toMatchObject({ code: 'job.lost', retryable: true });
+    expect(await redis.client.keys('*:running:*')).toEqual([]);
 
     const { job, joined } = await ask(queue);
     expect({ cluster: job.cluster, state: job.state, joined }).toEqual({
