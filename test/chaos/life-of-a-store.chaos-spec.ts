@@ -17,7 +17,8 @@ import { buildEarlierRelease } from '../compat/support/earlier-release.ts';
 import { runCommand } from '../e2e/support/command.ts';
 import { createSeededRandom } from '../e2e/support/random.ts';
 
-const ROUNDS = Number(process.env['ETCD_KLOSET_ROUNDS'] ?? 1000);
+/** A round takes about two seconds. */
+const ROUNDS = Number(process.env['ETCD_KLOSET_ROUNDS'] ?? 250);
 const WORKS = ['backup', 'copy', 'copy', 'tidy', 'tidy', 'check'] as const;
 /** The commit of the first release, which has no `forget` or `prune`. */
 const FIRST = '724c6f4';
