@@ -1,4 +1,4 @@
-import { isObjectError, KlosetStoreError } from '../errors.ts';
+import { ignoreObjectError, KlosetStoreError } from '../errors.ts';
 import { clusterPrefix, parseObjectName, snapshotRecordName } from '../format/object-names.ts';
 import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import { RECORD_BYTES, decryptRecordSummary } from '../cluster/cluster-folder.ts';
@@ -65,7 +65,7 @@ export async function requireNeededObjectsPresent(
   const unreadableRecordIds = listing.snapshots.filter(
     (id) => !run.records.has(id) && !run.deletedSnapshotIds.includes(id),
   );
-  await requireUnreadableRecordsGone(run, unreadableRecordIds);
+  await retryUnreadableRecords(run, unreadableRecordIds);
   run.isNeeded = run.needs.createIsNeededPredicate(run.records);
   const isNeededByCompleteSnapshot = run.needs.createIsNeededPredicate(
     [...run.records].filter((id) => !incomplete.has(id) && listing.record.has(id)),
@@ -87,16 +87,36 @@ export async function requireNeededObjectsPresent(
   });
 }
 
-/** Throws if any of these unreadable records still exists. A concurrent prune may have deleted them. */
-async function requireUnreadableRecordsGone(run: PruneRun, snapshots: readonly string[]): Promise<void> {
-  if (snapshots.length === 0) return;
+/**
+ * Throws if one of these records exists and is still unreadable. A concurrent prune may have deleted a record, and a
+ * copy may have written it again since.
+ */
+async function retryUnreadableRecords(run: PruneRun, snapshots: readonly string[]): Promise<void> {
+  const unreadableIds: string[] = [];
+  for (const id of await filterExistingRecords(run, snapshots))
+    if (!(await tryLoadRecordNeeds(run, id))) unreadableIds.push(id);
+  const remainingIds = await filterExistingRecords(run, unreadableIds);
+  if (remainingIds.length > 0) throw unreadableRecordError(remainingIds);
+}
+
+async function filterExistingRecords(run: PruneRun, snapshots: readonly string[]): Promise<string[]> {
+  if (snapshots.length === 0) return [];
   const { store, id } = run.cluster;
   const existingNames = new Set<string>();
   const prefix = `${clusterPrefix(id)}snapshots/`;
   for await (const { name } of store.storage.list(prefix, { signal: run.options.signal }))
     existingNames.add(name);
-  const remainingIds = snapshots.filter((each) => existingNames.has(snapshotRecordName(id, each)));
-  if (remainingIds.length > 0) throw unreadableRecordError(remainingIds);
+  return snapshots.filter((each) => existingNames.has(snapshotRecordName(id, each)));
+}
+
+/** Protects the objects that a record needs. Returns false if the record cannot be read. */
+async function tryLoadRecordNeeds(run: PruneRun, id: string): Promise<boolean> {
+  const name = snapshotRecordName(run.cluster.id, id);
+  const record = await ignoreObjectError(
+    readObject(run.cluster.store, name, RECORD_BYTES, (bytes) => parseSnapshotRecord(bytes, name)),
+  );
+  if (record !== undefined) run.addRecordNeeds(id, record.needs);
+  return record !== undefined;
 }
 
 /**
@@ -111,15 +131,7 @@ export async function refreshRecordsAndLists(run: PruneRun): Promise<void> {
   for await (const { name } of store.storage.list(`${clusterPrefix(cluster)}snapshots/`, { signal })) {
     const { kind, id } = parseObjectName(name);
     if (kind !== 'snapshot' || run.records.has(id)) continue;
-    try {
-      const { needs: neededObjects } = await readObject(store, name, RECORD_BYTES, (bytes) =>
-        parseSnapshotRecord(bytes, name),
-      );
-      run.addRecordNeeds(id, neededObjects);
-    } catch (error) {
-      if (!isObjectError(error)) throw error;
-      await requireUnreadableRecordsGone(run, [id]);
-    }
+    if (!(await tryLoadRecordNeeds(run, id))) await retryUnreadableRecords(run, [id]);
   }
   run.isNeeded = run.needs.createIsNeededPredicate(run.records);
   await run.deletionLists.refresh(await listDeletionListTimes(run.cluster, signal));

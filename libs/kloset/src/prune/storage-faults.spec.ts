@@ -149,6 +149,24 @@ describe('prune on a faulty storage', () => {
     expect(await listChunks()).toEqual(chunks);
   });
 
+  it('protects a record that another prune deletes and a copy writes again while it is read', async () => {
+    const record = await test.storage.get(oldRecord);
+    let wasRewritten = false;
+    const { stopped, waiting } = await runPrune({
+      async get(name, options) {
+        if (name !== oldRecord || wasRewritten) return test.storage.get(name, options);
+        wasRewritten = true;
+        await test.storage.delete(name);
+        return test.storage.get(name, options).finally(() => test.storage.put(name, record));
+      },
+    });
+    expect({ wasRewritten, stopped, waiting }).toEqual({
+      wasRewritten: true,
+      stopped: undefined,
+      waiting: [],
+    });
+  });
+
   it('deletes no chunk if an unreadable record appears during the run', async () => {
     await forgetOld();
     await runPrune();
