@@ -182,12 +182,10 @@ async function readRevisions(cluster: Cluster): Promise<Map<number, RecordedRevi
       rows.writeBoltRow(row, bytes, 0);
       if (!revisions.has(rows.mainRevision(row)))
         revisions.set(rows.mainRevision(row), { rows: [], segments: [] });
-      revisions
-        .get(rows.mainRevision(row))!
-        .rows.push({
-          key: bytes.subarray(0, rows.revisionKeySize(row)),
-          value: bytes.subarray(rows.revisionKeySize(row)),
-        });
+      revisions.get(rows.mainRevision(row))!.rows.push({
+        key: bytes.subarray(0, rows.revisionKeySize(row)),
+        value: bytes.subarray(rows.revisionKeySize(row)),
+      });
     }
     // A hash from before the recording would end up in another hour.
     const hashes = head.hashes?.filter(({ revision }) => revisions.has(revision));
