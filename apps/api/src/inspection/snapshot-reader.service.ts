@@ -84,7 +84,7 @@ export class SnapshotReaderService {
    * Reads one value and emits the audit event for it.
    *
    * @param buildResponse builds the response; if it throws, no event is emitted
-   * @throws ApiError `auth.no-secrets`, `openedView.no-such-key`, `download.too-many`
+   * @throws ApiError `auth.no-secrets`, `look.no-such-key`, `download.too-many`
    */
   async withAuditedValue<Result>(
     caller: Principal,

@@ -27,7 +27,7 @@ export interface Host extends Installation {
   readonly operations: SetupOperations;
   /** The variables of an earlier installation, by `setup` or by hand. */
   readonly variables: Variables;
-  /** Undefined unless `setup` has operations on the host. */
+  /** Undefined unless `setup` has run on the host. */
   readonly settings: HostSettings | undefined;
 }
 

@@ -100,7 +100,7 @@ class EntryCursor {
     this.#blocks = view.entries(range)[Symbol.asyncIterator]();
   }
 
-  /** Undefined when the current block is exhausted; call `loadCurrentEntry` then. */
+  /** Returns undefined at the end of a block of entries. `loadCurrentEntry` then reads the next block. */
   get current(): KeyEntry | undefined {
     return this.#block[this.#at];
   }

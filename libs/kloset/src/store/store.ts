@@ -57,7 +57,7 @@ export interface DeletionTimings {
   readonly maxBackupMs: number;
   /** The maximum age of the listing that a deletion relies on, and the timeout of a deletion. */
   readonly maxListingAgeMs: number;
-  /** A prune finishes all announced deletions within this time. More than twice `maxListingAgeMs`. */
+  /** A prune finishes all announced deletions within this time, which must exceed twice `maxListingAgeMs`. */
   readonly deletionWindowMs: number;
 }
 

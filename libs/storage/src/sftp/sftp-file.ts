@@ -49,7 +49,7 @@ export function createSftpFile(
   /** Resolves when all writes sent so far are acknowledged. */
   let pendingWrite: Promise<unknown> = Promise.resolve();
 
-  /** Resolves when all pieces are sent. The returned `acknowledgements` resolves when they are acknowledged. */
+  /** Resolves when all pieces are sent. Await `acknowledgements` in the result for the server's confirmation. */
   async function sendPieces(
     bytes: Buffer,
     writePiece: (offset: number, size: number) => Promise<unknown>,
