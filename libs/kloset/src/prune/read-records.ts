@@ -1,7 +1,11 @@
 import { ignoreObjectError, KlosetStoreError } from '../errors.ts';
 import { clusterPrefix, parseObjectName, snapshotRecordName } from '../format/object-names.ts';
 import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
-import { RECORD_BYTES, decryptRecordSummary } from '../cluster/cluster-folder.ts';
+import {
+  RECORD_BYTES,
+  decryptRecordSummary,
+  readRecordWithoutDecrypting,
+} from '../cluster/cluster-folder.ts';
 import { readObject } from '../store/read-object.ts';
 import { readActiveReplacements } from '../damage/replaced-object-markers.ts';
 import { type ReadSummary } from '../snapshots/summary-cache.ts';
@@ -111,10 +115,7 @@ async function filterExistingRecords(run: PruneRun, snapshots: readonly string[]
 
 /** Protects the objects that a record needs. Returns false if the record cannot be read. */
 async function tryLoadRecordNeeds(run: PruneRun, id: string): Promise<boolean> {
-  const name = snapshotRecordName(run.cluster.id, id);
-  const record = await ignoreObjectError(
-    readObject(run.cluster.store, name, RECORD_BYTES, (bytes) => parseSnapshotRecord(bytes, name)),
-  );
+  const record = await ignoreObjectError(readRecordWithoutDecrypting(run.cluster, id));
   if (record !== undefined) run.addRecordNeeds(id, record.needs);
   return record !== undefined;
 }

@@ -47,11 +47,12 @@ export async function repair(
   const failedObjectIds = new Set(failedObjects.map((object) => parseObjectName(object).id));
   const unrepairedObjects = new Set([...failedObjects, ...unrepairedDamage.map(({ object }) => object)]);
   for (const { cluster, damaged } of notes) {
+    const { notes: damageNoteIds } = await listClusterObjects(cluster);
+    if (damageNoteIds.length === 0) continue;
     const segmentDigests = await readSegmentDigestsInObjects(cluster, unrepairedObjects, options.signal);
     if (segmentDigests === undefined) continue;
     const isDamaged = (digest: string): boolean =>
       damaged.has(digest) || failedObjectIds.has(digest) || segmentDigests.has(digest);
-    const { notes: damageNoteIds } = await listClusterObjects(cluster);
     await removeRepairedFromDamageNotes(cluster, damageNoteIds, isDamaged, options.now?.() ?? new Date());
   }
   return { done: completedSteps, failed: failedSteps };
