@@ -70,7 +70,10 @@ export class StoreFacts {
     return first !== -1 && ownBackups.at(-1)?.hasWarned !== false;
   }
 
-  /** Whether the other cluster has been backed up for a week in which our cluster stored nothing. */
+  /**
+   * Whether the other cluster has been backed up for a week in which our cluster stored nothing. A backup that was still running
+   * at the end of that week does not count, because the other cluster's backup could not see it.
+   */
   get #hasLostClaim(): boolean {
     const all = [...this.world.inventory.pieces.values()].filter(({ kind }) => kind !== 'import');
     const foreign = all.filter(({ isForeign }) => isForeign);
@@ -78,7 +81,10 @@ export class StoreFacts {
       const start = end - CLAIM_MS;
       return (
         foreign[0]!.observedAt <= start &&
-        !all.some(({ isForeign, observedAt }) => !isForeign && start < observedAt && observedAt < end)
+        !all.some(
+          ({ isForeign, observedAt, storedAt = observedAt }) =>
+            !isForeign && start < observedAt && storedAt < end,
+        )
       );
     });
   }
